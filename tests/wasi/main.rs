@@ -151,7 +151,7 @@ fn each_misbehaviour_fails_with_its_reason() {
         ("wrong-echo", "echo", "echoes another text"),
         ("forgetful", "unique-ids", "has returned before"),
         ("inventive", "broadcast", "which no client has broadcast"),
-        ("deaf", "broadcast", "lacks the message"),
+        ("deaf", "broadcast", "acknowledged messages"),
         ("20", "lin-kv", "gave NoKey"),
         ("22", "lin-kv", "gave OtherValue"),
         ("20", "echo", "gives no result for `echo`"),
@@ -222,7 +222,7 @@ fn a_failure_is_replayed_and_reported_with_its_log_but_only_for_the_same_module(
     let output = folder.expect(
         "run --module node.wasm --workload broadcast --durable --seeds 0..4 --out report",
         1,
-        "lacks the message",
+        "acknowledged messages",
     );
     assert!(output.contains("logs `learned "), "{output}");
     assert!(
@@ -231,7 +231,7 @@ fn a_failure_is_replayed_and_reported_with_its_log_but_only_for_the_same_module(
             .contains("/module-")
     );
     let replay = output.lines().last().unwrap().strip_prefix("interregnum ").unwrap();
-    folder.expect(replay, 1, "lacks the message");
+    folder.expect(replay, 1, "acknowledged messages");
     fs::copy(module("c"), folder.0.path().join("node.wasm")).unwrap();
     folder.expect(replay, 2, "the module has changed");
     folder.expect(

@@ -1,9 +1,10 @@
 //! The clients of all workloads. Each makes one request at a time, and never repeats it.
 
+use crate::final_reads::FinalReads;
 use crate::load::{Callers, Kind, Load};
 use crate::protocol::{Reply, Request};
 use interregnum_sim::prelude::*;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The first value. Explanations follow numbers of four digits through the lines of a node.
 const FIRST_VALUE: u64 = 10_001;
@@ -26,6 +27,10 @@ pub struct Clients {
     latest: BTreeMap<Client, CallId>,
     /// The last value of each key that any client has seen. Most compare-and-sets expect it.
     seen: BTreeMap<u64, u64>,
+    used_keys: BTreeSet<u64>,
+    names_servers: bool,
+    /// `None` while the faults last.
+    final_reads: Option<FinalReads>,
     calm_since: Option<TrueTime>,
     /// The number of requests after the faults. They go to each node in turn. For client programs, only those with a
     /// result count, because a busy program refuses many.
@@ -47,11 +52,21 @@ impl Clients {
             open: BTreeMap::new(),
             latest: BTreeMap::new(),
             seen: BTreeMap::new(),
+            used_keys: BTreeSet::new(),
+            names_servers: false,
+            final_reads: None,
             calm_since: None,
             turn: 0,
             acknowledging: NodeSet::EMPTY,
             unreleased: BTreeMap::new(),
         }
+    }
+
+    /// Lets the reads after the faults name the server that they prefer. The servers are all nodes other than the callers.
+    #[must_use]
+    pub const fn naming_servers(mut self) -> Self {
+        self.names_servers = true;
+        self
     }
 
     fn choose_node(&self, client: Client, rng: &mut SeededRng) -> NodeId {
@@ -166,7 +181,11 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
 
     fn on_wake(&mut self, client: Client, context: &mut ClientContext<'_, M>) {
         let node = self.choose_node(client, context.rng());
-        let request = self.choose_request(client, node, context.rng());
+        let mut request = self.choose_request(client, node, context.rng());
+        if let Some(final_reads) = &mut self.final_reads {
+            request = final_reads.direct(request, client, node, context.now());
+        }
+        self.used_keys.extend(request.key());
         let id = context.call(client, ProcessId::main(node), request);
         let is_calm = self.calm_since.is_some();
         self.open.insert(id, (request, node, is_calm));
@@ -191,6 +210,14 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
         let Some((request, node, is_calm)) = self.open.remove(&id) else {
             return context.not_served();
         };
+        let source = request.server().unwrap_or(node);
+        let request = request.without_server();
+        if let (Request::Read { key }, Some(final_reads)) = (request, &mut self.final_reads)
+            && is_calm
+            && reply.is_result_of(request)
+        {
+            final_reads.on_result(source, key);
+        }
         let acquisition = self.unreleased.get(&client).copied();
         match (request, reply) {
             (Request::Read { key }, &Reply::ReadOk(Some(value)))
@@ -218,6 +245,15 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
             let pause = self.pause_after(request, reply, context.now(), context.rng());
             context.set_alarm(client, pause);
         }
+    }
+
+    fn on_healed(&mut self, nodes: NodeSet) {
+        let servers = if self.names_servers {
+            nodes.difference(self.callers.nodes())
+        } else {
+            NodeSet::EMPTY
+        };
+        self.final_reads = Some(FinalReads::new(nodes, servers, &self.used_keys));
     }
 
     fn on_calm(&mut self, context: &mut ClientContext<'_, M>) {

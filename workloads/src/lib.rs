@@ -7,10 +7,12 @@
 //! | `protocol` | the lines, requests and replies |
 //! | `load` | the field `workload` of a scenario |
 //! | `clients` | the choice of requests and of their times |
+//! | `final_reads` | the servers and keys that the reads after the faults ask for |
 //! | `checks` | the properties |
 
 mod checks;
 mod clients;
+mod final_reads;
 mod load;
 mod protocol;
 

@@ -18,7 +18,7 @@ pub enum Kind {
     Broadcast,
     /// Reads, writes and compare-and-sets must be linearizable.
     LinKv,
-    /// After the faults, a read must hold each acknowledged element.
+    /// After the faults, all reads must come to hold each acknowledged element.
     Set,
     /// No two clients may hold the lock at the same time.
     Lock,
@@ -54,6 +54,9 @@ pub struct Load {
     pub keys: u32,
     /// The time for which a client asks for the lock, for `lock`. It should be longer than a failover.
     pub lease: Duration,
+    /// For `set` and `broadcast`: if true, the run fails if a read has returned an element that was never acknowledged, and
+    /// the final reads lack it. Otherwise the result has a note.
+    pub fail_on_dirty_reads: bool,
 }
 
 impl Default for Load {
@@ -65,6 +68,7 @@ impl Default for Load {
             timeout: Duration(Span::millis(500)),
             keys: 5,
             lease: Duration(Span::secs(5)),
+            fail_on_dirty_reads: false,
         }
     }
 }

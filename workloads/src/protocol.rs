@@ -13,6 +13,8 @@ pub const SETUP_CLIENT: u64 = 1_000;
 const MAX_QUOTED_CHARS: usize = 120;
 
 /// A request of a client. Values are unique in a run.
+///
+/// The variants that end in `From` are reads that name the server which the client program should prefer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 #[non_exhaustive]
 #[expect(missing_docs, reason = "the variants and fields are those of the protocol")]
@@ -28,6 +30,9 @@ pub enum Request {
     ReadElements,
     Acquire { lease_ms: u64 },
     Release,
+    ReadMessagesFrom { server: NodeId },
+    ReadFrom { key: u64, server: NodeId },
+    ReadElementsFrom { server: NodeId },
 }
 
 /// A reply to a client. Fingerprints depend on the order of the variants.
@@ -156,7 +161,12 @@ impl Request {
             Self::Echo(_) => "echo",
             Self::Generate => "generate",
             Self::Broadcast(_) => "broadcast",
-            Self::ReadMessages | Self::ReadElements | Self::Read { .. } => "read",
+            Self::ReadMessages
+            | Self::ReadElements
+            | Self::Read { .. }
+            | Self::ReadMessagesFrom { .. }
+            | Self::ReadElementsFrom { .. }
+            | Self::ReadFrom { .. } => "read",
             Self::Write { .. } => "write",
             Self::Cas { .. } => "cas",
             Self::Add(_) => "add",
@@ -165,20 +175,77 @@ impl Request {
         }
     }
 
+    pub(crate) const fn is_read(self) -> bool {
+        matches!(self.without_server(), Self::ReadMessages | Self::Read { .. } | Self::ReadElements)
+    }
+
+    pub(crate) const fn key(self) -> Option<u64> {
+        match self.without_server() {
+            Self::Read { key } | Self::Write { key, .. } | Self::Cas { key, .. } => Some(key),
+            _ => None,
+        }
+    }
+
+    /// Lets a read prefer this server. Other requests stay as they are.
+    pub(crate) const fn with_server(self, server: NodeId) -> Self {
+        match self {
+            Self::ReadMessages => Self::ReadMessagesFrom { server },
+            Self::Read { key } => Self::ReadFrom { key, server },
+            Self::ReadElements => Self::ReadElementsFrom { server },
+            _ => self,
+        }
+    }
+
+    /// Returns the same request without its preferred server.
+    #[must_use]
+    pub const fn without_server(self) -> Self {
+        match self {
+            Self::ReadMessagesFrom { .. } => Self::ReadMessages,
+            Self::ReadFrom { key, .. } => Self::Read { key },
+            Self::ReadElementsFrom { .. } => Self::ReadElements,
+            _ => self,
+        }
+    }
+
+    /// Returns the server that the request prefers.
+    #[must_use]
+    pub const fn server(self) -> Option<NodeId> {
+        match self {
+            Self::ReadMessagesFrom { server }
+            | Self::ReadFrom { server, .. }
+            | Self::ReadElementsFrom { server } => Some(server),
+            _ => None,
+        }
+    }
+
     /// Returns the line for a node. The upper half of a call's id is its client.
     #[must_use]
     pub fn line(self, id: CallId, to: NodeId) -> Arc<str> {
+        self.line_with_server(id, to, None)
+    }
+
+    /// Returns the line for a client program. `server` is the host name of [`Self::server`].
+    #[must_use]
+    pub fn line_with_server(self, id: CallId, to: NodeId, server: Option<&str>) -> Arc<str> {
         let mut body = match self {
             Self::Echo(number) => json!({ "echo": Self::echo_text(number) }),
-            Self::Generate | Self::ReadMessages | Self::ReadElements | Self::Release => json!({}),
+            Self::Generate
+            | Self::ReadMessages
+            | Self::ReadMessagesFrom { .. }
+            | Self::ReadElements
+            | Self::ReadElementsFrom { .. }
+            | Self::Release => json!({}),
             Self::Broadcast(message) => json!({ "message": message }),
-            Self::Read { key } => json!({ "key": key }),
+            Self::Read { key } | Self::ReadFrom { key, .. } => json!({ "key": key }),
             Self::Write { key, value } => json!({ "key": key, "value": value }),
             Self::Cas { key, from, to } => json!({ "key": key, "from": from, "to": to }),
             Self::Add(element) => json!({ "element": element }),
             Self::Acquire { lease_ms } => json!({ "lease_ms": lease_ms }),
         };
         body["type"] = self.name().into();
+        if let Some(server) = server {
+            body["server"] = server.into();
+        }
         request_line((id.0 >> 32, id.0 & u64::from(u32::MAX)), to, body)
     }
 }
@@ -338,16 +405,16 @@ impl Reply {
             Request::Echo(_) => (matches!(self, Self::EchoOk(_)), "`echo_ok` with `echo`"),
             Request::Generate => (matches!(self, Self::GenerateOk(_)), "`generate_ok` with `id`"),
             Request::Broadcast(_) => (matches!(self, Self::BroadcastOk), "`broadcast_ok`"),
-            Request::ReadMessages => {
+            Request::ReadMessages | Request::ReadMessagesFrom { .. } => {
                 (matches!(self, Self::Messages(_)), "`read_ok` with numbers in `messages`")
             }
-            Request::Read { .. } => {
+            Request::Read { .. } | Request::ReadFrom { .. } => {
                 (matches!(self, Self::ReadOk(_)), "`read_ok` with a number in `value`")
             }
             Request::Write { .. } => (matches!(self, Self::WriteOk), "`write_ok`"),
             Request::Cas { .. } => (matches!(self, Self::CasOk), "`cas_ok`"),
             Request::Add(_) => (matches!(self, Self::AddOk), "`add_ok`"),
-            Request::ReadElements => {
+            Request::ReadElements | Request::ReadElementsFrom { .. } => {
                 (self.elements().is_some(), "`read_ok` with a list of numbers in `value`")
             }
             Request::Acquire { .. } => (

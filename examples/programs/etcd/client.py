@@ -30,17 +30,21 @@ class Client:
     def __init__(self, hosts: list[str]) -> None:
         self.hosts = hosts
         self.owner = ""
-        self.connect()
+        self.connect(random.choice(hosts))
 
-    def connect(self) -> None:
-        self.etcd = etcd3.client(random.choice(self.hosts), timeout=TIMEOUT_SECONDS)
+    def connect(self, host: str) -> None:
+        self.etcd = etcd3.client(host, timeout=TIMEOUT_SECONDS)
 
     def answer(self, request: Body) -> Body:
+        # After the faults, reads ask for each server in turn.
+        if request.get("server") in self.hosts:
+            self.etcd.close()
+            self.connect(request["server"])
         try:
             return self.perform(request)
         except (etcd3.Etcd3Exception, grpc.RpcError) as failure:
             self.etcd.close()
-            self.connect()
+            self.connect(random.choice(self.hosts))
             # Even "unavailable" can follow a write that etcd commits later.
             return error(UNKNOWN_OUTCOME, type(failure).__name__)
 

@@ -53,17 +53,25 @@ class Client:
         self.hosts = hosts
         self.nats: Connection | None = None
 
+    def disconnect(self) -> None:
+        if self.nats is not None:
+            self.nats.close()
+            self.nats = None
+
     def answer(self, request: Body) -> Body:
+        hosts = self.hosts
+        # After the faults, reads ask for each server in turn.
+        if request.get("server") in hosts:
+            hosts = [request["server"]]
+            self.disconnect()
         code = REFUSED
         try:
             if self.nats is None:
-                self.nats = Connection(random.choice(self.hosts))
+                self.nats = Connection(random.choice(hosts))
             code = UNKNOWN_OUTCOME
             return perform(self.nats, request)
         except NatsError as failure:
-            if self.nats is not None:
-                self.nats.close()
-                self.nats = None
+            self.disconnect()
             if isinstance(failure, NoRespondersError):
                 code = REFUSED
             return error(code, str(failure))

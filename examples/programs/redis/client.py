@@ -8,7 +8,7 @@ import secrets
 import sys
 from typing import Any
 
-from redis import RedisError
+from redis import Redis, RedisError
 from redis.sentinel import MasterNotFoundError, Sentinel
 
 Body = dict[str, Any]
@@ -34,11 +34,14 @@ def error(code: int, text: str) -> Body:
 
 
 class Client:
-    def __init__(self, hosts: list[str]) -> None:
-        addresses = [(host, 26379) for host in hosts]
+    def __init__(self, servers: dict[str, list[str]]) -> None:
+        addresses = [(host, 26379) for host in servers["sentinel"]]
         sentinels = Sentinel(addresses, socket_timeout=TIMEOUT_SECONDS)
         # After an error, the library asks the sentinels for the primary again.
         self.redis = sentinels.master_for("main")
+        self.databases = {
+            host: Redis(host, socket_timeout=TIMEOUT_SECONDS) for host in servers["db"]
+        }
         self.owner = ""
 
     def answer(self, request: Body) -> Body:
@@ -63,7 +66,9 @@ class Client:
                 self.redis.sadd("set", element)
                 return {"type": "add_ok"}
             case {"type": "read"}:
-                elements = sorted(int(member) for member in self.redis.smembers("set"))
+                # After the faults, reads ask for each server in turn.
+                redis = self.databases.get(request.get("server", ""), self.redis)
+                elements = sorted(int(member) for member in redis.smembers("set"))
                 return {"type": "read_ok", "value": elements}
         raise ValueError(f"this client does not know the request {request}")
 
@@ -73,7 +78,7 @@ def main() -> None:
         message = json.loads(line)
         request = message["body"]
         if request["type"] == "init":
-            client = Client(request["servers"]["sentinel"])
+            client = Client(request["servers"])
             reply: Body = {"type": "init_ok"}
         else:
             reply = client.answer(request)

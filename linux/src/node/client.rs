@@ -9,6 +9,7 @@ use interregnum_workloads::{
     Printed, Reply, Request, SETUP_CLIENT, Text, parse_line, request_line,
 };
 use serde_json::{Map, Value, json};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The kind of the nodes that run the client program.
@@ -23,6 +24,7 @@ pub(super) struct Client {
     /// The true time at which that work has begun.
     since: Span,
     open_line: OpenLine,
+    server_names: BTreeMap<NodeId, String>,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -68,6 +70,7 @@ impl Client {
             } else {
                 let names: Value = nodes.iter().map(|node| host_name(hosts, node)).collect();
                 servers.insert((*kind).to_owned(), names);
+                self.server_names.extend(nodes.iter().map(|node| (node, host_name(hosts, node))));
             }
         }
         let node = hosts.own;
@@ -91,7 +94,8 @@ impl Client {
         }
         self.work = Work::Request(id);
         self.since = now;
-        Admission::Input(request.line(id, node))
+        let server = request.server().map(|server| self.server_names[&server].as_str());
+        Admission::Input(request.line_with_server(id, node, server))
     }
 
     /// Describes the work that has taken too long.

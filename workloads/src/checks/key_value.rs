@@ -9,8 +9,12 @@ pub(super) const LINEARIZABLE: Property = Property::invariant(
     "one order of all operations on a key explains their results, including the errors 20 and 22",
 );
 
+/// A client program that takes longer is restarted.
+const MAX_LATENESS: Span = Span::secs(10);
+
 pub(super) fn check<M: Machine<Call = Request, Reply = Reply>>() -> Box<dyn Check<M>> {
-    Box::new(Linearizability::new(&LINEARIZABLE, Store, CheckerBudget::default()))
+    let check = Linearizability::new(&LINEARIZABLE, Store, CheckerBudget::default());
+    Box::new(check.judging_late_answers(MAX_LATENESS))
 }
 
 #[derive(Clone, Debug)]
@@ -32,12 +36,7 @@ impl Sequential for Store {
     type State = Found;
 
     fn key(&self, request: &Request) -> u64 {
-        let (Request::Read { key } | Request::Write { key, .. } | Request::Cas { key, .. }) =
-            *request
-        else {
-            return 0;
-        };
-        key
+        request.key().unwrap_or(0)
     }
 
     fn initial(&self, _: &u64) -> Found {
@@ -77,7 +76,7 @@ impl Sequential for Store {
 
 impl<M: Machine<Call = Request, Reply = Reply>> OperationDecoder<M> for Store {
     fn asked(request: &Request) -> Option<RequestedOperation<Request>> {
-        Some(RequestedOperation { op: *request, request: None, repeats: false })
+        Some(RequestedOperation { op: request.without_server(), request: None, repeats: false })
     }
 
     fn answered(reply: &Reply) -> Option<CallOutcome<Found>> {

@@ -40,6 +40,9 @@ pub(super) struct Holders {
     rivals: Vec<String>,
     /// True once an `acquire` has met the hold of another client.
     was_contended: bool,
+    first_holder: Option<Client>,
+    /// True once another client than the first holder has held the lock.
+    has_changed_hands: bool,
 }
 
 struct Attempt {
@@ -81,6 +84,8 @@ impl Holders {
             lane: RoleLane::new("lock", VERB),
             rivals: Vec::new(),
             was_contended: false,
+            first_holder: None,
+            has_changed_hands: false,
         }
     }
 
@@ -109,6 +114,8 @@ impl Holders {
             if let (Some(earlier), None) = (self.holds.first(), &self.overlap) {
                 self.overlap = Some([earlier.clone(), hold.clone()]);
             }
+            let first_holder = *self.first_holder.get_or_insert(client);
+            self.has_changed_hands |= client != first_holder;
             self.lane.begin_beside(hold.name.clone(), hold.since);
             self.holds.push(hold.clone());
         }
@@ -224,12 +231,17 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Holders {
     }
 
     fn settled(&self) -> bool {
-        self.was_contended && self.overlap.is_none()
+        self.was_contended && self.has_changed_hands && self.overlap.is_none()
     }
 
     fn finish(&mut self, view: View<'_, M>, judge: &mut Judge) {
         self.end_expired_holds(judge);
         self.report_overlap(view.now(), judge);
+        if !self.has_changed_hands {
+            judge.untested("fewer than two clients ever held the lock".to_owned());
+        } else if !self.was_contended {
+            judge.untested("no `acquire` that met another holder had a result; if the lock is taken, reply with the error 11".to_owned());
+        }
     }
 
     fn lanes(&self) -> Vec<RoleLane> {

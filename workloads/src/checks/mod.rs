@@ -1,14 +1,15 @@
 //! The properties of the workloads, and the checks that all of them have.
 
-mod broadcast;
+mod collection;
+mod coverage;
 mod key_value;
 mod lock;
 mod service;
-mod set;
 mod unique_ids;
 
 use crate::load::{Callers, Kind, Load};
 use crate::protocol::{Reply, Request, Text};
+use collection::{Broadcast, Collection, Elements, Set};
 use interregnum_sim::check::EventName;
 use interregnum_sim::prelude::*;
 use std::collections::BTreeMap;
@@ -32,12 +33,12 @@ pub const PROPERTIES: [Property; 11] = [
     PROTOCOL,
     ECHOED,
     unique_ids::UNIQUE,
-    broadcast::GENUINE,
-    broadcast::SPREAD,
+    Broadcast::GENUINE,
+    Broadcast::COMPLETE,
     key_value::LINEARIZABLE,
     SERVED,
-    set::GENUINE,
-    set::KEPT,
+    Set::GENUINE,
+    Set::COMPLETE,
     lock::EXCLUSIVE,
     lock::FENCED,
 ];
@@ -51,16 +52,51 @@ pub fn checks<M: Machine<Call = Request, Reply = Reply>>(
 ) -> Vec<Box<dyn Check<M>>> {
     let forms = Forms::default().into_check();
     let service = service::Service::new(load.name, callers, load.calm_bound(recovery)).into_check();
+    let coverage = coverage::Coverage::new(callers).into_check();
     let own = match load.name {
         Kind::Echo => Echoes::default().into_check(),
         Kind::UniqueIds => unique_ids::UniqueIds::default().into_check(),
-        Kind::Broadcast => broadcast::Broadcasts::new(callers, recovery).into_check(),
+        Kind::Broadcast => Elements::<Broadcast>::new(load, callers, recovery).into_check(),
         Kind::LinKv => key_value::check(),
-        // The first failure counts, and a loss is worse than a lack of service.
-        Kind::Set => return vec![forms, set::Elements::default().into_check(), service],
-        Kind::Lock => return vec![forms, lock::Holders::new(callers).into_check(), service],
+        Kind::Set => Elements::<Set>::new(load, callers, recovery).into_check(),
+        Kind::Lock => lock::Holders::new(callers).into_check(),
     };
-    vec![forms, service, own]
+    // The first failure counts, and a wrong result is worse than a lack of service.
+    vec![forms, own, service, coverage]
+}
+
+/// A calm phase that has healed enough nodes to serve.
+#[derive(Clone, Copy)]
+struct Calm {
+    since: TrueTime,
+    healed: NodeSet,
+    /// True if a client program can choose a server that is not healed. No check sees which server has answered it.
+    has_unhealed_servers: bool,
+}
+
+impl Calm {
+    /// Returns the calm phase that this event begins.
+    fn begun_by<M: Machine>(
+        event: &Event<'_, M>,
+        view: View<'_, M>,
+        callers: Callers,
+    ) -> Option<Self> {
+        let Event::Calm { core: healed } = *event else { return None };
+        if healed.is_empty() {
+            return None;
+        }
+        let servers = view.nodes().difference(callers.nodes());
+        Some(Self {
+            since: view.now(),
+            healed,
+            has_unhealed_servers: !servers.difference(healed).is_empty(),
+        })
+    }
+
+    /// Returns true if a healed node got the request after the faults.
+    fn covers(self, exchange: &Exchange<'_>) -> bool {
+        exchange.asked_at >= self.since && self.healed.contains(exchange.node)
+    }
 }
 
 /// The requests without a reply. One that comes after the client's timeout is judged, too.
@@ -69,7 +105,10 @@ struct OpenRequests(BTreeMap<CallId, (Request, NodeId, TrueTime)>);
 
 /// The first reply to a request.
 struct Exchange<'e> {
+    client: Client,
+    /// The request without its preferred server.
     request: Request,
+    server: Option<NodeId>,
     reply: &'e Reply,
     /// The node that was asked, and the time of that.
     node: NodeId,
@@ -88,9 +127,17 @@ impl OpenRequests {
     ) -> Option<Exchange<'e>> {
         match *event {
             Event::Asked { id, to, call, .. } => self.0.insert(id, (*call, to.node, now)).and(None),
-            Event::Answered { id, reply, .. } => {
+            Event::Answered { client, id, reply } => {
                 let (request, node, asked_at) = self.0.remove(&id)?;
-                Some(Exchange { request, reply, node, asked_at, event: EventName::of(event, now) })
+                Some(Exchange {
+                    client,
+                    request: request.without_server(),
+                    server: request.server(),
+                    reply,
+                    node,
+                    asked_at,
+                    event: EventName::of(event, now),
+                })
             }
             _ => None,
         }

@@ -13,9 +13,6 @@ pub const SERVED: Property = Property::liveness(
      kind of request gets one from any node; for `lock`, any client acquires it, and has one lease more for that",
 );
 
-/// The number of results after the faults at which a run may end. They show what the last fault has destroyed.
-const FINAL_RESULTS: u32 = 20;
-
 pub(super) struct Service {
     kind: Kind,
     callers: Callers,
@@ -24,7 +21,6 @@ pub(super) struct Service {
     calm_since: Option<TrueTime>,
     /// The types of requests that still lack a result, each with the node that must give it.
     awaited: Vec<(&'static str, Option<NodeId>)>,
-    result_count: u32,
 }
 
 impl Service {
@@ -36,7 +32,6 @@ impl Service {
             requests: OpenRequests::default(),
             calm_since: None,
             awaited: Vec::new(),
-            result_count: 0,
         }
     }
 }
@@ -68,9 +63,10 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Service {
         else {
             return;
         };
-        if exchange.asked_at >= since && exchange.reply.is_result_of(exchange.request) {
+        // Other checks can make the calm phase longer than the bound.
+        let is_in_time = exchange.asked_at >= since && view.now().since(since) <= self.bound;
+        if is_in_time && exchange.reply.is_result_of(exchange.request) {
             let was_waiting = !self.awaited.is_empty();
-            self.result_count += 1;
             if self.kind == Kind::Lock && exchange.reply.is_refusal() {
                 return;
             }
@@ -88,7 +84,7 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Service {
     }
 
     fn settled(&self) -> bool {
-        self.awaited.is_empty() && self.result_count >= FINAL_RESULTS
+        self.awaited.is_empty()
     }
 
     fn finish(&mut self, view: View<'_, M>, judge: &mut Judge) {
@@ -100,7 +96,7 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Service {
                 None if self.kind == Kind::Lock => "no client acquires the lock".to_owned(),
                 None => format!("no node gives a result for `{name}`"),
             };
-            let waited = view.now().since(since);
+            let waited = view.now().since(since).min(self.bound);
             let mut failure =
                 Failure::new(&SERVED, format!("{lack} in the {waited} after the faults"));
             failure.nodes = node.iter().copied().collect();

@@ -1,6 +1,7 @@
-//! The workloads `set` and `lock` catch planted bugs, and pass sound stores, with both kinds of callers.
+//! The workloads catch planted bugs, and pass sound stores, with both kinds of callers.
 
 mod store;
+mod worst_servers;
 
 use interregnum_sim::check::Finding;
 use interregnum_sim::registry::register;

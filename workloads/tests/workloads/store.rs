@@ -1,4 +1,4 @@
-//! A system whose first node keeps a set and a lock. The other nodes pass requests on to it.
+//! A system whose first node keeps a set, a map and a lock. The other nodes pass requests on to it.
 
 use interregnum_sim::prelude::*;
 use interregnum_workloads::{
@@ -32,6 +32,24 @@ pub(crate) enum Variant {
     ReleasesForOthers,
     HalvesLeases,
     RepeatsTokens,
+    /// Reads through the node 2 lack the first element.
+    LosesForOneNode,
+    /// Reads through the node 2 are empty until just before the end of the recovery. This is sound.
+    CatchesUpLate,
+    /// From 7 s on, every third read lacks the first element.
+    Relapses,
+    /// Leaves the outcome of every tenth `add` unknown, and returns these elements only in the first 3 s.
+    ReadsDirty,
+    RefusesMost,
+    RefusesOneClient,
+    RefusesOneKey,
+    RefusesReleases,
+    LocksForOneClient,
+    /// Forgets one key at the end of the faults.
+    LosesOneKey,
+    /// Answers each read only after the next request of its client. This is sound.
+    ReadsSlowly,
+    ReadsSlowlyAndWrongly,
 }
 
 #[derive(Clone, Debug, StableHash)]
@@ -54,14 +72,47 @@ pub(crate) struct Node {
     /// Requests may be duplicated, and may overtake each other.
     latest: BTreeMap<Client, CallId>,
     elements: Vec<(u64, LocalTime)>,
+    values: BTreeMap<u64, u64>,
+    slow_replies: BTreeMap<Client, (ProcessId, Message)>,
+    started_at: Option<LocalTime>,
+    request_count: u64,
     holder: Option<Holder>,
     token: u64,
+    has_lost_key: bool,
     has_turned: bool,
     /// True from 7 s on.
     is_past_faults: bool,
 }
 
+fn error(code: u64) -> Reply {
+    Reply::Error { code, text: Text::default() }
+}
+
 impl Node {
+    fn age(&self, now: LocalTime) -> Span {
+        now.since(self.started_at.unwrap())
+    }
+
+    fn refuses(&self, variant: Variant, client: Client, request: Request) -> bool {
+        match variant {
+            Variant::RefusesAll => true,
+            Variant::RefusesMost => self.has_turned && !self.request_count.is_multiple_of(13),
+            Variant::RefusesOneClient => client == Client(1),
+            Variant::RefusesOneKey => request == Request::Read { key: 3 },
+            Variant::RefusesReleases => request == Request::Release,
+            _ => false,
+        }
+    }
+
+    fn compare_and_set(&mut self, key: u64, from: u64, to: u64) -> Reply {
+        let Some(value) = self.values.get_mut(&key) else { return error(20) };
+        if *value != from {
+            return error(22);
+        }
+        *value = to;
+        Reply::CasOk
+    }
+
     fn add(&mut self, variant: Variant, element: u64, now: LocalTime) -> Reply {
         if variant == Variant::ForgetsAndRefusesAdds && self.has_turned {
             return Reply::refusal("the disk is full");
@@ -80,21 +131,33 @@ impl Node {
         if variant == Variant::AddsWhileRefusing && element.is_multiple_of(10) {
             return Reply::refusal("try again");
         }
+        if variant == Variant::ReadsDirty && element.is_multiple_of(10) {
+            return error(13);
+        }
         Reply::AddOk
     }
 
-    fn read(&self, variant: Variant, now: LocalTime) -> Reply {
-        let lags = matches!(variant, Variant::Lagging | Variant::FallsSilent);
+    fn read(&self, variant: Variant, node: NodeId, now: LocalTime) -> Vec<u64> {
         let mut elements = Vec::new();
-        for (element, added_at) in &self.elements {
-            if !lags || now.since(*added_at) > Span::secs(3) {
+        for (index, (element, added_at)) in self.elements.iter().enumerate() {
+            let is_hidden = match variant {
+                Variant::Lagging | Variant::FallsSilent => now.since(*added_at) <= Span::secs(3),
+                Variant::LosesForOneNode => node == NodeId(2) && index == 0,
+                Variant::CatchesUpLate => node == NodeId(2) && self.age(now) < Span::millis(15_500),
+                Variant::Relapses => {
+                    self.is_past_faults && self.request_count.is_multiple_of(3) && index == 0
+                }
+                Variant::ReadsDirty => self.has_turned && element.is_multiple_of(10),
+                _ => false,
+            };
+            if !is_hidden {
                 elements.extend([*element, *element]);
             }
         }
         if variant == Variant::Invents {
             elements.push(7);
         }
-        if elements.is_empty() { Reply::ReadOk(None) } else { Reply::Elements(elements) }
+        elements
     }
 
     fn acquire(&mut self, variant: Variant, holder: Holder, now: LocalTime) -> Reply {
@@ -122,7 +185,7 @@ impl Machine for Node {
             let life = cx.life();
             cx.send(STORE, Message::Started(life));
         }
-        Self::default()
+        Self { started_at: Some(cx.now()), ..Self::default() }
     }
 
     fn step(&mut self, toy: &Toy, input: Input<Self>, cx: &mut Context<'_, Self>) {
@@ -154,10 +217,47 @@ impl Machine for Node {
                     return;
                 }
                 self.latest.insert(client, id);
-                let reply = match request {
-                    _ if variant == Variant::RefusesAll => Reply::refusal("no leader"),
+                self.request_count += 1;
+                if let Some((to, reply)) = self.slow_replies.remove(&client) {
+                    cx.send(to, reply);
+                }
+                if variant == Variant::LosesOneKey
+                    && self.age(now) > Span::secs(6)
+                    && !self.has_lost_key
+                {
+                    self.has_lost_key = self.values.pop_last().is_some();
+                }
+                let reply = match request.without_server() {
+                    request if self.refuses(variant, client, request) => {
+                        Reply::refusal("no leader")
+                    }
                     Request::Add(element) => self.add(variant, element, now),
-                    Request::ReadElements => self.read(variant, now),
+                    Request::ReadElements => match self.read(variant, from.node, now) {
+                        elements if elements.is_empty() => Reply::ReadOk(None),
+                        elements => Reply::Elements(elements),
+                    },
+                    Request::Broadcast(message) => match self.add(variant, message, now) {
+                        Reply::AddOk => Reply::BroadcastOk,
+                        error => error,
+                    },
+                    Request::ReadMessages => Reply::Messages(self.read(variant, from.node, now)),
+                    Request::Generate => {
+                        Reply::GenerateOk(Text(self.request_count.to_string().into()))
+                    }
+                    Request::Read { .. } if variant == Variant::ReadsSlowlyAndWrongly => {
+                        Reply::ReadOk(None)
+                    }
+                    Request::Read { key } => Reply::ReadOk(self.values.get(&key).copied()),
+                    Request::Write { key, value } => {
+                        self.values.insert(key, value);
+                        Reply::WriteOk
+                    }
+                    Request::Cas { key, from, to } => self.compare_and_set(key, from, to),
+                    Request::Acquire { .. }
+                        if variant == Variant::LocksForOneClient && client != Client(0) =>
+                    {
+                        error(11)
+                    }
                     Request::Acquire { lease_ms } => {
                         let divisor = if variant == Variant::HalvesLeases { 2 } else { 1 };
                         let deadline = Deadline::after(now, Span::millis(lease_ms / divisor));
@@ -170,7 +270,13 @@ impl Machine for Node {
                     }
                     _ => unreachable!("no test has another workload"),
                 };
-                cx.send(from, Message::Reply(id, reply));
+                let is_slow =
+                    matches!(variant, Variant::ReadsSlowly | Variant::ReadsSlowlyAndWrongly);
+                if is_slow && matches!(reply, Reply::ReadOk(_)) {
+                    self.slow_replies.insert(client, (from, Message::Reply(id, reply)));
+                } else {
+                    cx.send(from, Message::Reply(id, reply));
+                }
             }
             _ => {}
         }
@@ -212,7 +318,7 @@ impl System for Toy {
 
     fn workload(&self, setup: &Setup<'_, Self>) -> Result<Box<dyn Workload<Node>>, Vec<Mistake>> {
         setup.load.check(setup.scenario)?;
-        Ok(Box::new(Clients::new(setup.load.clone(), self.callers())))
+        Ok(Box::new(Clients::new(setup.load.clone(), self.callers()).naming_servers()))
     }
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Node>>> {

@@ -93,7 +93,7 @@ impl Frontend<Process> for Command {
                 mistake.with_help("raise `client.count` in the file of `--programs`"),
             ]);
         }
-        Ok(Box::new(Clients::new(setup.load.clone(), Callers::Local(clients))))
+        Ok(Box::new(Clients::new(setup.load.clone(), Callers::Local(clients)).naming_servers()))
     }
 
     fn checks(

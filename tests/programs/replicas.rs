@@ -1,0 +1,44 @@
+//! The final reads of `set` reach each replica of a real server.
+
+use super::{Folder, assert_has};
+use serde_json::json;
+use std::process::Command;
+
+/// Takes the arguments of `replicated_set.c` for the servers and for the clients.
+fn replicated_set(replica: &str, client: &str) -> Folder {
+    let folder = Folder(tempfile::tempdir().unwrap());
+    folder.write("set.c", include_str!("replicated_set.c"));
+    let compiled = Command::new("cc").args(["set.c", "-o", "set"]).current_dir(&folder.0).status();
+    assert!(compiled.unwrap().success());
+    let servers = json!({ "name": "db", "count": 2, "command": ["{here}/set", replica], "ready_when_prints": "ready" });
+    let clients = json!({ "count": 2, "command": ["{here}/set", client] });
+    folder.write("p.json", json!({ "version": 1, "servers": [servers], "client": clients }));
+    let scenario = json!({
+        "version": 1, "title": "The replica is down for a while", "system": "programs", "cluster": { "nodes": 4 },
+        "settings": { "recovery": "5s" }, "workload": { "name": "set" }, "duration": "2s",
+        "faults": [{ "at": "1s", "for": "900ms", "crash": { "target": { "node": 1 } } }],
+    });
+    folder.write("down.json", scenario);
+    folder
+}
+
+#[test]
+fn a_loss_on_one_replica_fails_but_a_lag_passes() {
+    let run = "run down.json --programs p.json --format json";
+    for (client, read) in [("client", "that prefers n1 lacks"), ("older-client", "a read of n3")] {
+        let failure = replicated_set("skipping", client).run(run, 1).stdout;
+        assert_has(&failure, "acknowledged elements are lost for some reads");
+        assert_has(&failure, read);
+        replicated_set("lagging", client).run(run, 0);
+    }
+}
+
+#[test]
+#[ignore = "takes minutes, so it runs every night"]
+fn random_faults_fail_only_the_replica_that_skips_elements() {
+    let run = "run --programs p.json --workload set --format json --seeds";
+    replicated_set("skipping", "client").run(&format!("{run} 0..10"), 1);
+    for replica in ["prompt", "lagging"] {
+        replicated_set(replica, "client").run(&format!("{run} 0..200"), 0);
+    }
+}
