@@ -104,7 +104,7 @@
 //! | module | holds |
 //! | --- | --- |
 //! | `simulation`, `node`, `disk`, `store` | what tests and programs call |
-//! | `machine` | the steps of a runtime |
+//! | `machine`, `notes` | the steps of a runtime, and the notes in the result of a run |
 //! | `isolation`, `run`, `cleanup` | the thread of a run, what other threads know of it, and its destructors |
 //! | `threads`, `panics`, `logs`, `log_records` | the threads of programs, their panics, their `tracing` events, and the records of `log` |
 //! | `spans`, `tasks` | what tokio reports of its tasks, and where they wait in a hang |
@@ -122,6 +122,7 @@ mod log_records;
 mod logs;
 mod machine;
 mod node;
+mod notes;
 mod packet;
 mod panics;
 mod property_clocks;

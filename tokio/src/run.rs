@@ -1,9 +1,11 @@
 //! The state of a run that other threads can see: its progress, and the line that repeats it.
 
 use crate::lasting::Lasting;
+use crate::notes::Note;
 use interregnum_core::NodeId;
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Condvar, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 /// The runs of all tests in this process.
@@ -31,6 +33,7 @@ pub(crate) struct Run {
     progress: AtomicU64,
     /// True while a thread of the run waits for other runs.
     is_waiting: AtomicBool,
+    notes: Mutex<BTreeSet<Note>>,
     cleanup: Mutex<Option<Cleanup>>,
     cleanup_changed: Condvar,
 }
@@ -68,6 +71,7 @@ impl Run {
             purpose,
             progress: AtomicU64::new(0),
             is_waiting: AtomicBool::new(false),
+            notes: Mutex::default(),
             cleanup: Mutex::new(None),
             cleanup_changed: Condvar::new(),
         });
@@ -75,6 +79,10 @@ impl Run {
         all.retain(|other| other.strong_count() > 0);
         all.push(Arc::downgrade(&run));
         run
+    }
+
+    pub(crate) fn notes(&self) -> MutexGuard<'_, BTreeSet<Note>> {
+        self.notes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn progress(&self) -> Progress {

@@ -3,6 +3,7 @@
 use crate::isolation::Linux;
 use crate::machine::{Main, Program, Shown, Tokio};
 use crate::node::Node;
+use crate::notes::Notes;
 use crate::{panics, world};
 use interregnum_core::{MachineData, Mixed, NodeId};
 use interregnum_testkit::{Condition, NodeKinds, Simulation};
@@ -86,7 +87,7 @@ impl<S: Shown, C: MachineData, R: MachineData> Tokio<S, C, R> {
         let main = erased(main);
         let program =
             move |_, founders| Program { main: Arc::clone(&main), kinds: vec![("node", founders)] };
-        Simulation::new(count, program).operating_system(Linux::new())
+        Simulation::new(count, program).operating_system(Linux::new()).check(|| Notes)
     }
 
     /// Begins a test with several kinds of nodes, like [`Simulation::of_kind`]. [`TokioKinds`] adds the others.
@@ -129,6 +130,7 @@ impl<S: Shown, C: MachineData, R: MachineData> Tokio<S, C, R> {
     ) -> Simulation<Mixed<Self>> {
         Simulation::<Self>::of_kind(name, count, configuration(erased(main)))
             .operating_system(Linux::new())
+            .check(|| Notes)
     }
 }
 

@@ -135,7 +135,6 @@ pub(crate) fn delay_job() {
 /// Lets the time of a job pass before a thread of tokio's pool takes the job. Without a span, tokio reports no later moment.
 #[cfg(tokio_unstable)]
 pub(crate) fn delay_job_without_span() {
-    static WARNING: std::sync::Once = std::sync::Once::new();
     if !is_helper() {
         return;
     }
@@ -145,13 +144,7 @@ pub(crate) fn delay_job_without_span() {
         return;
     }
     if job_count > 1 {
-        // `cargo test` would hide `eprintln!` if the test passes.
-        WARNING.call_once(|| {
-            crate::c_library::processes::print_to_stderr(
-                "warning: blocking jobs are tested only in the order of their start, because tokio's spans are missing. \
-                 Remove the node's own `tracing` subscriber, or the feature `max_level_*` of `tracing`.\n",
-            );
-        });
+        world::with(|world| world.run.notes().insert(crate::notes::Note::JobsInOrder));
     }
     delay_job();
 }

@@ -4,6 +4,7 @@
 //! which an allocator makes meanwhile reach the real C library. For the same reason, no task may be woken there.
 
 use crate::lasting::Lasting;
+use crate::notes::Note;
 use crate::packet::Content;
 use crate::panics::Panic;
 use crate::run::Run;
@@ -36,10 +37,8 @@ const FLOODS: &str = "sends datagrams without end. To send one takes no time her
     tasks wait: use `tokio::time::sleep`";
 const ENDLESS: &str = "has a task that polls or reads the clock without end. Time passes only while all tasks wait: \
     use `tokio::time::sleep`";
-/// The most look-ups that fail in one step.
-const MAX_FAILED_LOOK_UPS: u32 = 10_000;
-const REPEATS_LOOK_UP: &str = "repeats a blocking look-up without end, while a partition cuts it off. Time passes only \
-    while all tasks wait: use `tokio::net::lookup_host`, or `tokio::time::sleep`";
+/// The most look-ups that fail in one step. A loop that repeats them would never see the end of a partition.
+const MAX_FAILED_LOOK_UPS: u32 = 100;
 pub(crate) const FOREIGN: &str = "uses a socket or the runtime of another node or life. Nodes must share \
     nothing, not even in a `static`";
 pub(crate) const SECOND_RUNTIME: &str =
@@ -285,14 +284,17 @@ impl World {
         MONOTONIC_ORIGIN + Duration::from_nanos(age)
     }
 
-    /// Does the work of [`Network::look_up`], and refuses an endless loop of failures.
+    /// Does the work of [`Network::look_up`], but ends a loop of failures as if a cache had the name.
     pub(crate) fn look_up(&mut self, name: &str) -> Result<Option<Vec<IpAddr>>, String> {
         let addresses = self.net.look_up(name)?;
         if addresses.is_none() {
             if self.step.failed_look_up_count == MAX_FAILED_LOOK_UPS {
-                self.refuse(REPEATS_LOOK_UP);
-                // The loop must end for the refusal to be told.
-                return Ok(Some(vec![self.net.hosts.address_of(self.net.hosts.own)]));
+                self.run.notes().insert(Note::LookUpInPartition);
+                self.push(Output::Note(format!("it finds `{name}` in a cache")));
+                let hosts = &self.net.hosts;
+                return Ok(Some(
+                    hosts.nodes_named(name)?.iter().map(|it| hosts.address_of(it)).collect(),
+                ));
             }
             self.step.failed_look_up_count += 1;
             self.recent_failed_look_ups = self.recent_failed_look_ups.saturating_add(1);

@@ -27,7 +27,7 @@ pub(crate) fn end_with(error: fmt::Arguments<'_>, replay: &str) -> ! {
 }
 
 /// Takes no lock and allocates nothing, so a handler of signals can call it.
-pub(crate) fn print_to_stderr(text: &str) {
+pub(super) fn print_to_stderr(text: &str) {
     let fd = STDERR_FILENO.unsigned_abs() as usize;
     let address = text.as_ptr().expose_provenance();
     // SAFETY: The text has this number of bytes.

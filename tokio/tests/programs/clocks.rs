@@ -37,8 +37,15 @@ fn a_job_without_a_span_takes_time() {
     as_in_a_real_runtime(async || {
         let _guard = own_subscriber();
         let before = Instant::now();
-        before < tokio::task::spawn_blocking(Instant::now).await.unwrap()
+        let [first, second] = [(); 2].map(|()| tokio::task::spawn_blocking(Instant::now));
+        [before < first.await.unwrap(), before < second.await.unwrap()]
     });
+}
+
+#[test]
+fn the_result_says_if_jobs_had_to_keep_their_order() {
+    let output = output_of("without_a_span_takes_time", &[]);
+    assert!(output.contains("blocking jobs could not overtake"), "{output}");
 }
 
 #[test]

@@ -40,13 +40,31 @@ fn repeated_look_ups_fail_until_the_partition_ends() {
         while lookup_host("n1:7").await.is_err() {}
         see(node, start.elapsed().as_millis() > 1900);
     };
-    let cut = || [Fault::isolate(0.into()).at(SECOND).lasting(SECOND)];
-    seeing(2, main, &["true"]).faults(cut()).assert_holds(0..2);
-    let blocks = async |_| {
+    let cut = [Fault::isolate(0.into()).at(SECOND).lasting(SECOND)];
+    seeing(2, main, &["true"]).faults(cut).assert_holds(0..2);
+}
+
+#[test]
+fn a_program_can_repeat_a_failed_look_up_without_a_pause() {
+    let main = async |node: Node<Seen>| {
         sleep(1500).await;
-        while "n1:7".to_socket_addrs().is_err() {}
+        let mut has_failed = false;
+        while "n1:7".to_socket_addrs().is_err() {
+            has_failed = true;
+        }
+        sleep(1000).await;
+        let has_failed_again = lookup_host("n1:7").await.is_err();
+        while lookup_host("n1:7").await.is_err() {}
+        see(node, (has_failed, has_failed_again));
     };
-    failure(seeing(2, blocks, &[]).faults(cut()), &["n0 repeats a blocking look-up"]);
+    let cut = Fault::isolate(0.into()).at(SECOND).lasting(Span::secs(2));
+    seeing(2, main, &["(true, true)"]).faults([cut]).assert_holds(0..2);
+}
+
+#[test]
+fn the_result_says_if_a_look_up_has_succeeded_in_a_partition() {
+    let output = output_of("can_repeat_a_failed_look_up", &[]);
+    assert!(output.contains("a look-up succeeded despite a partition"), "{output}");
 }
 
 #[test]
