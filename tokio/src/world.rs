@@ -11,7 +11,7 @@ use crate::run::Run;
 use crate::tasks::Tasks;
 use crate::threads::Threads;
 use interregnum_core::mixed::Erased;
-use interregnum_core::{Activity, Assertion, CallId, LocalTime, NodeId, Preview, Span};
+use interregnum_core::{Activity, Assertion, CallId, LocalTime, NodeId, NodeSet, Preview, Span};
 use interregnum_net::{Error, Id, Message, Network, Outbound, Protocol};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use std::any::Any;
@@ -272,8 +272,11 @@ impl World {
 
     pub(crate) fn time_on(&self, clock: Clock) -> Duration {
         if clock == Clock::Wall {
-            return Duration::from_nanos(self.preview.wall.0.max(0).unsigned_abs())
-                + self.wall_lead;
+            let time = self.preview.wall.0.max(0).unsigned_abs();
+            // The lead ends within the millisecond, so that stored seeds stay valid for programs that read only milliseconds.
+            let next_millisecond = (time + 1).next_multiple_of(1_000_000);
+            let limit = next_millisecond - u64::from(NodeSet::CAPACITY - self.net.hosts.own.0);
+            return (Duration::from_nanos(time) + self.wall_lead).min(Duration::from_nanos(limit));
         }
         // The runtime's timers tick in whole milliseconds from its first reading. If the program began on such a tick, a
         // sleep could end exactly on its deadline, which a real one never does.
