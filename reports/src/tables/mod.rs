@@ -16,6 +16,7 @@ use crate::ScenarioSummary;
 use crate::formatting::{finding_text, format_number, format_time};
 use crate::json::CommandVerdict;
 use interregnum_sim::check::Finding;
+use interregnum_sim::run::outcome::PropertyOutcome;
 use interregnum_sim::run::verdict::Verdict;
 
 /// What a text means for the reader. Each format shows it with a sign, so that nothing depends on colour alone.
@@ -105,6 +106,17 @@ impl Text {
         } else {
             Self::verdict(summary.verdict())
         }
+    }
+
+    pub(crate) fn result_of(property: &PropertyOutcome) -> Self {
+        if property.is_only_checked() {
+            return Self::toned(Tone::Untested, "only checked");
+        }
+        Self::finding(property.verdict)
+    }
+
+    pub(crate) fn times_exercised(property: &PropertyOutcome) -> Self {
+        if property.is_only_checked() { "–".into() } else { Self::number(property.exercised) }
     }
 
     pub(crate) fn finding(finding: Finding) -> Self {

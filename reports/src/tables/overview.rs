@@ -185,13 +185,19 @@ fn scenario_row(summary: &ScenarioSummary, link: Option<String>) -> Vec<Text> {
 /// Returns `12 of 14 properties held (2 not exercised)`.
 pub(crate) fn describe_held(properties: &[PropertySum]) -> String {
     let mut counts = BTreeMap::<_, u64>::new();
+    let mut only_checked = 0;
     for sum in properties {
-        *counts.entry(sum.total.verdict).or_default() += 1;
+        if sum.total.is_only_checked() {
+            only_checked += 1;
+        } else {
+            *counts.entry(sum.total.verdict).or_default() += 1;
+        }
     }
     let held = counts.remove(&Finding::Held).unwrap_or(0);
     let total = properties.len();
     let noun = if total == 1 { "property" } else { "properties" };
-    let others = counted(counts.into_iter().map(|(finding, count)| (count, finding_text(finding))));
+    let others = counts.into_iter().map(|(finding, count)| (count, finding_text(finding)));
+    let others = counted(others.chain([(only_checked, "only checked")]));
     let others = if others.is_empty() { others } else { format!(" ({others})") };
     format!("{held} of {total} {noun} held{others}")
 }
@@ -309,8 +315,7 @@ impl<'s> System<'s> {
         let verdicts =
             self.scenarios.iter().map(|it| it.verdict().unwrap_or(Verdict::Inconclusive));
         let not_passed = verdicts.max().map(Tone::of).filter(|tone| *tone != Tone::Good);
-        let tones =
-            || self.properties.iter().filter_map(|sum| Text::finding(sum.total.verdict).tone);
+        let tones = || self.properties.iter().filter_map(|sum| Text::result_of(&sum.total).tone);
         let held = share(tones().filter(|tone| *tone == Tone::Good).count(), self.properties.len());
         // A dash before a count would read as a minus, and a tick beside a failed scenario as a pass.
         let is_clear =
@@ -347,6 +352,10 @@ fn systems_section(systems: &[System<'_>], planted_bugs: Option<Text>) -> Sectio
     let notes = lists
         .into_iter()
         .flat_map(|(tone, label)| systems.iter().filter_map(move |it| it.note(tone, label)));
+    let properties = systems.iter().flat_map(|system| &system.properties);
+    let only_checked = properties.filter(|sum| sum.total.is_only_checked());
+    let names = only_checked.map(|sum| sum.total.id.clone());
+    let notes = notes.chain(listed(Tone::Untested, "Only checked", names));
     let scenarios = systems.iter().flat_map(|it| &it.scenarios);
     let mut caveats = scenarios.filter_map(|it| Some((&it.case.path, it.caveat_lines().next()?)));
     let with_caveats = caveats.next().map(|(path, line)| {
@@ -383,8 +392,8 @@ fn properties_section(systems: &[System<'_>]) -> Section {
             system.name.into(),
             Text::from(format!("{} {}", sum.total.id, sum.total.name))
                 .with_detail(&sum.total.formula),
-            Text::finding(sum.total.verdict),
-            Text::number(sum.total.exercised),
+            Text::result_of(&sum.total),
+            Text::times_exercised(&sum.total),
             Text::number(by.len() as u64),
             names.join(", ").into(),
         ]

@@ -31,15 +31,19 @@ pub(crate) fn properties<'p>(all: impl Iterator<Item = &'p PropertyOutcome>) -> 
     let (invariants, liveness): (Vec<_>, Vec<_>) =
         all.partition(|it| it.kind == PropertyKind::Invariant);
     let row = |property: &PropertyOutcome, counts: Vec<Text>| {
+        let verb = if property.is_only_checked() { "checked" } else { "exercised" };
         let last =
-            property.last_exercised_ns.map(|at| format!(". Last exercised at {}", format_time(at)));
+            property.last_exercised_ns.map(|at| format!(". Last {verb} at {}", format_time(at)));
         let name = Text::from(&property.name)
             .with_detail(property.formula.clone() + &last.unwrap_or_default());
-        [vec![Text::from(&property.id), name, Text::finding(property.verdict)], counts].concat()
+        [vec![Text::from(&property.id), name, Text::result_of(property)], counts].concat()
     };
-    let invariants = invariants
-        .into_iter()
-        .map(|it| row(it, [it.checked, it.exercised, it.violated].map(Text::number).into()));
+    let invariants = invariants.into_iter().map(|it| {
+        row(
+            it,
+            vec![Text::number(it.checked), Text::times_exercised(it), Text::number(it.violated)],
+        )
+    });
     let liveness = liveness.into_iter().map(|it| {
         let counts = [it.exercised, it.violated].map(Text::number);
         row(it, [counts, [it.took_ns, it.bound_ns].map(Text::time)].concat())

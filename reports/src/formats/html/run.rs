@@ -128,7 +128,7 @@ fn failure(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Ma
         @if !explanation.leads.is_empty() { ul.leads { @for lead in &explanation.leads { li { (marked(lead)) } } } }
         @if prefix.is_some() { (log::section(explanation)) }
         @if let Some(legend) = explanation.node_names.legend() { p.soft { (legend) } }
-        @if violation.formula != violation.name { p.soft { "Definition: " (violation.formula) "." } }
+        @if violation.has_definition() { p.soft { "Definition: " (violation.formula) "." } }
         @for property in mentioned_properties(outcome, violation) {
             p.soft { (property.id) ", " (property.name) ": " (property.formula) "." }
         }

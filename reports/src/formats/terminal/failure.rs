@@ -54,7 +54,7 @@ pub fn explanation(style: TerminalStyle, run: &KeptRun, explanation: &Explanatio
     let name = style.bold(style.printable(&property_title(violation)));
     let mut text = format!("{name}: {}\n", style.printable(&explanation.sentence));
     let definition =
-        (violation.formula != violation.name).then(|| format!("Definition: {}", violation.formula));
+        violation.has_definition().then(|| format!("Definition: {}", violation.formula));
     let remarks =
         [definition, explanation.describe_reduction(run), explanation.node_names.legend()];
     for line in remarks.into_iter().flatten() {
