@@ -27,6 +27,9 @@ pub(crate) struct RunArgs {
     /// Make each run twice, and fail if the two differ.
     #[arg(long)]
     pub(crate) verify: bool,
+    /// Make a scenario inconclusive if one of its `sometimes` assertions is true in none of its runs.
+    #[arg(long)]
+    pub(crate) require_sometimes: bool,
     /// Write index.html, results.json, junit.xml and summary.md into this folder, and a trace and a reduced scenario of
     /// failed runs into its subfolders.
     #[arg(long, value_name = "DIR")]

@@ -295,6 +295,7 @@ impl RunSession<'_> {
             _ => campaign.seeds,
         };
         let mut summary = ScenarioSummary::new(case.clone(), &loaded.scenario, seeds)
+            .requiring_sometimes(self.args.require_sometimes)
             .with_probes(&loaded.prepared.probes(), &self.summaries);
         // The result of a single run is printed right after this.
         let is_printed = self.args.output.format == ResultFormat::Human;

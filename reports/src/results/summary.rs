@@ -88,6 +88,9 @@ pub struct ScenarioSummary {
     /// True if the runs had real processes, so that their times are real.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     live: bool,
+    /// True if each `sometimes` assertion must be true in one of the runs.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    requires_sometimes: bool,
 }
 
 /// The number of runs with a certain caveat.
@@ -169,6 +172,7 @@ impl ScenarioSummary {
             changes: PlannedChanges::of(scenario),
             tally: VerdictTally::new(scenario),
             live: false,
+            requires_sometimes: false,
         }
     }
 
@@ -182,6 +186,12 @@ impl ScenarioSummary {
         let new =
             probes.iter().filter(|probe| listing.iter().all(|it| !it.probes.contains(**probe)));
         Self { probes: new.map(|probe| (*probe).to_owned()).collect(), ..self }
+    }
+
+    /// Decides if the scenario is inconclusive as long as a `sometimes` assertion has been true in none of its runs.
+    #[must_use]
+    pub fn requiring_sometimes(self, requires_sometimes: bool) -> Self {
+        Self { requires_sometimes, ..self }
     }
 
     /// Marks the runs as those of real processes.
@@ -208,6 +218,11 @@ impl ScenarioSummary {
     pub(crate) fn doubt(&self) -> Option<String> {
         if self.expects_failure() {
             return None;
+        }
+        if self.requires_sometimes
+            && let Some(unmet) = self.properties.iter().find(|sum| sum.total.is_unmet_sometimes())
+        {
+            return Some(format!("`{}` was true in no run", unmet.total.id));
         }
         self.changes?.doubt(self.passed, &self.counts)
     }
@@ -506,6 +521,22 @@ mod tests {
 
     fn outcome(verdict: Finding, exercised: u64, violated: u64) -> PropertyOutcome {
         PropertyOutcome { verdict, exercised, violated, ..test_data::property(Finding::Held) }
+    }
+
+    #[test]
+    fn a_required_sometimes_must_be_true_in_one_run() {
+        let verdict = |is_required, times_true: [u64; 2]| {
+            let runs = times_true.map(|times| {
+                let mut run = test_data::outcome(0, Observed::Held, 0);
+                run.properties[1].id = "sometimes: rare".to_owned();
+                run.properties[1].exercised = times;
+                run
+            });
+            test_data::summary("t", 2, &runs).requiring_sometimes(is_required).verdict()
+        };
+        assert_eq!(verdict(true, [0, 0]), Some(Verdict::Inconclusive));
+        assert_eq!(verdict(true, [0, 1]), Some(Verdict::Passed));
+        assert_eq!(verdict(false, [0, 0]), Some(Verdict::Passed));
     }
 
     /// Counts of runs that did not judge a property must not be mixed with those that did.
