@@ -10,8 +10,13 @@ use std::sync::{Mutex, PoisonError};
 
 /// The beginning of the id of an assertion that must always be true.
 pub(crate) const ALWAYS: &str = "always: ";
+/// The beginning of the id of an assertion that must be true in some run.
+pub(crate) const SOMETIMES: &str = "sometimes: ";
 
 impl Property {
+    /// The formula of an invariant whose check cannot tell when it applies. Stored results contain this text, so it must stay.
+    pub const ONLY_CHECKED: &str = "a condition without an `Option`, which may be trivially true";
+
     /// Returns the property with this id and name. Its memory is never freed, so each is created only once in a process.
     #[must_use]
     pub fn interned(
@@ -20,10 +25,10 @@ impl Property {
         name: &str,
         formula: &'static str,
     ) -> &'static Self {
-        type Key = (PropertyKind, String, String);
+        type Key = (PropertyKind, String, String, &'static str);
         static KNOWN: Mutex<BTreeMap<Key, &Property>> = Mutex::new(BTreeMap::new());
         let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-        known.entry((kind, id.to_owned(), name.to_owned())).or_insert_with(|| {
+        known.entry((kind, id.to_owned(), name.to_owned(), formula)).or_insert_with(|| {
             let id = id.to_owned().leak();
             let name = name.to_owned().leak();
             Box::leak(Box::new(Self { id, name, formula, kind }))
@@ -34,9 +39,7 @@ impl Property {
     #[must_use]
     pub fn of_assertion(kind: Assertion, name: &str) -> &'static Self {
         let (kind, prefix, demand) = match kind {
-            Assertion::Sometimes => {
-                (PropertyKind::Liveness, "sometimes: ", "must be true in some run")
-            }
+            Assertion::Sometimes => (PropertyKind::Liveness, SOMETIMES, "must be true in some run"),
             _ => (PropertyKind::Invariant, ALWAYS, "must be true each time"),
         };
         Self::interned(kind, &format!("{prefix}{name}"), demand, demand)

@@ -7,9 +7,10 @@ mod violation;
 
 pub use violation::{QuotedLine, Statement};
 
-use super::outcome::{Caveat, Outcome, TraceLine};
+use super::outcome::{Caveat, Outcome, PropertyOutcome, TraceLine};
 use super::traced::{Detail, TracedEvent};
-use crate::check::{Curve, HolderTerm};
+use crate::check::assertions::SOMETIMES;
+use crate::check::{Curve, Finding, HolderTerm, Property};
 use crate::cluster::call_id;
 use crate::cluster::event::{Client, CrashCause, DiskResult, DropCause, EventKind};
 use crate::scenario::Mistake;
@@ -45,6 +46,20 @@ pub fn fault_likeness(began: &str, ended: &str) -> Option<usize> {
 #[must_use]
 pub fn needs_whole_object(Mistake { message, .. }: &Mistake) -> bool {
     message.contains("expected an object") || message.starts_with("missing field")
+}
+
+impl PropertyOutcome {
+    /// Returns true if the property was never false, but its check cannot tell whether it could have been.
+    #[must_use]
+    pub fn is_only_checked(&self) -> bool {
+        self.verdict == Finding::Held && self.formula == Property::ONLY_CHECKED
+    }
+
+    /// Returns true for an assertion that must be true in some run, and has not been true.
+    #[must_use]
+    pub fn is_unmet_sometimes(&self) -> bool {
+        self.id.starts_with(SOMETIMES) && self.exercised == 0
+    }
 }
 
 impl HolderTerm {
