@@ -128,6 +128,23 @@ impl Fault {
         Self { at: Duration(time), ..self }
     }
 
+    /// Lets the fault wait from its time on, and begin just before its target reaches this seam.
+    #[must_use]
+    pub fn before(self, seam: &str) -> Self {
+        self.at_seam(SeamSide::Before, seam)
+    }
+
+    /// Like [`Self::before`], but the fault begins just after the seam.
+    #[must_use]
+    pub fn after(self, seam: &str) -> Self {
+        self.at_seam(SeamSide::After, seam)
+    }
+
+    fn at_seam(self, side: SeamSide, seam: &str) -> Self {
+        let when = SeamTrigger { seam: seam.to_owned(), side, nth: 1, within: None };
+        Self { when: Some(when), ..self }
+    }
+
     /// Sets how long the fault lasts.
     #[must_use]
     pub fn lasting(self, time: Span) -> Self {
