@@ -35,9 +35,10 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) roles: Vec<&'static str>,
     pub(super) message_classes: Vec<&'static str>,
     pub(super) has_old_replies: bool,
+    pub(super) has_store: bool,
     /// The classes of the faults of the store and of other services.
     pub(super) service_faults: Vec<&'static str>,
-    /// The named kinds that `chaos.kinds` lists. If it lists none, those that the system asks for and that belong to no carrier.
+    /// The named kinds that `chaos.kinds` lists. If it lists none, those that the system asks for apart from a carrier.
     pub(super) requested_kinds: Vec<NamedKind>,
     /// True if `chaos.kinds` lists named kinds. No other named kind is drawn then.
     pub(super) lists_named_kinds: bool,
@@ -82,7 +83,11 @@ impl<'s> ClusterInfo<'s> {
             && members.random == 0;
         let kinds = system.node_kinds();
         let classes = system.listed_classes();
-        let (service_faults, default_kinds) = split_classes(system.service_faults());
+        let (service_faults, mut default_kinds) = split_classes(system.service_faults());
+        let has_requested_faults = kinds.iter().any(|kind| kind.has_requested_faults);
+        if has_requested_faults && chaos.kinds.is_none() && !is_allowed(&ChaosKind::Loss) {
+            default_kinds.extend(service_faults.iter().copied().filter_map(NamedKind::of_name));
+        }
         let mut listed_kinds = scenario.named_random_kinds();
         listed_kinds.sort_unstable();
         listed_kinds.dedup();
@@ -112,6 +117,7 @@ impl<'s> ClusterInfo<'s> {
             groups: &scenario.cluster.groups,
             roles: roles.iter().copied().filter(is_role).collect(),
             message_classes: classes.iter().copied().filter(is_of_messages).collect(),
+            has_store: kinds.iter().any(|kind| kind.is_store),
             service_faults,
             requested_kinds: if lists_named_kinds { listed_kinds } else { default_kinds },
             lists_named_kinds,
@@ -149,8 +155,8 @@ impl<'s> ClusterInfo<'s> {
     }
 
     pub(super) fn allows_named(&self, kind: NamedKind) -> bool {
-        if kind.belongs_to_carrier() && !self.lists_named_kinds {
-            return self.allows(kind.carrier());
+        if kind.belongs_to_carrier() && !self.lists_named_kinds && self.allows(kind.carrier()) {
+            return true;
         }
         self.requested_kinds.contains(&kind)
     }

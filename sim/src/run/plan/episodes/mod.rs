@@ -66,7 +66,9 @@ pub(super) fn random_faults(
     let output_episodes: &[Episode] =
         if cluster.has_output_seams() { &OUTPUT_EPISODES } else { &[] };
     let all = EPISODES.iter().chain(output_episodes);
-    let all = all.chain(cluster.service_faults.first().map(|_| &STALLED_WRITERS));
+    let has_writers = cluster.has_store || !cluster.service_faults.is_empty();
+    let writer_episodes: &[Episode] = if has_writers { &[STALLED_WRITERS] } else { &[] };
+    let all = all.chain(writer_episodes);
     let weighted = all.filter(fits).flat_map(|episode| std::iter::repeat_n(episode, episode.1));
     let weighted = Vec::from_iter(weighted);
     let mut script =
@@ -190,6 +192,7 @@ mod tests {
             roles: Vec::new(),
             message_classes: Vec::new(),
             has_old_replies: true,
+            has_store: false,
             service_faults: Vec::new(),
             requested_kinds: Vec::new(),
             lists_named_kinds: false,
