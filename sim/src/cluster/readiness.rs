@@ -13,12 +13,14 @@ pub struct Readiness<M> {
     pub is_ready: fn(&M) -> bool,
     /// No fault stops one of these nodes unless this many others are ready.
     pub at_least: u32,
+    /// The kinds of nodes within which `at_least` counts. If there are none, it counts within `among`.
+    pub kinds: Vec<NodeSet>,
 }
 
 impl<M> Readiness<M> {
-    /// Takes the fields in their order.
+    /// Takes the first three fields in their order.
     pub const fn new(among: NodeSet, is_ready: fn(&M) -> bool, at_least: u32) -> Self {
-        Self { among, is_ready, at_least }
+        Self { among, is_ready, at_least, kinds: Vec::new() }
     }
 }
 
@@ -31,8 +33,9 @@ impl<M: Machine> Cluster<M> {
     }
 
     pub(super) fn is_needed(&self, node: NodeId) -> bool {
-        self.readiness.as_ref().is_some_and(|Readiness { among, at_least, .. }| {
-            let mut others = among.difference(self.unready_nodes());
+        self.readiness.as_ref().is_some_and(|Readiness { among, at_least, kinds, .. }| {
+            let peers = kinds.iter().find(|kind| kind.contains(node)).unwrap_or(among);
+            let mut others = peers.difference(self.unready_nodes());
             others.remove(node);
             among.contains(node) && others.len() < *at_least
         })

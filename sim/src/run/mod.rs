@@ -163,7 +163,13 @@ fn service_guarantee<'r, S: System>(
                 Some(membership) if !sets.is_empty() => {
                     sets.iter().map(|set| membership.core_of(*set, view)).collect()
                 }
-                _ => vec![system.serving(setup, view)],
+                _ => {
+                    let mut sets = vec![system.serving(setup, view)];
+                    for kind in system.node_kinds() {
+                        sets.push(kind.sufficient_sets());
+                    }
+                    sets
+                }
             },
             disks: system.core_disks(setup, view),
             indispensable: system.always_healed(setup),

@@ -269,12 +269,7 @@ impl RunView<'_> {
             if kinds.is_empty() {
                 return vec![self.cluster.core()];
             }
-            let sets = kinds.iter().map(|it| SufficientSets {
-                among: it.nodes,
-                at_least: it.needed,
-                hub: false,
-            });
-            return sets.collect();
+            return kinds.iter().map(|kind| kind.sufficient_sets()).collect();
         };
         // After a change, the one node with links might not know yet that it is a member.
         let allows_hub = operator.completed_count == 0 && operator.requested.is_empty();

@@ -1,5 +1,6 @@
 //! Nodes with different jobs in one cluster.
 
+use crate::check::SufficientSets;
 use interregnum_core::NodeSet;
 
 /// The nodes that have the same job, such as all participants.
@@ -36,6 +37,10 @@ impl NodeKind {
             is_store: false,
             has_requested_faults: false,
         }
+    }
+
+    pub(crate) const fn sufficient_sets(&self) -> SufficientSets {
+        SufficientSets { among: self.nodes, at_least: self.needed, hub: false }
     }
 
     pub(crate) fn services(kinds: &[Self]) -> NodeSet {
