@@ -7,7 +7,7 @@ mod violation;
 
 pub use violation::{QuotedLine, Statement};
 
-use super::outcome::{Caveat, Outcome, PropertyOutcome, TraceLine};
+use super::outcome::{Caveat, Outcome, PropertyOutcome, TraceLine, Violation};
 use super::traced::{Detail, TracedEvent};
 use crate::check::assertions::SOMETIMES;
 use crate::check::{Curve, Finding, HolderTerm, Property};
@@ -59,6 +59,14 @@ impl PropertyOutcome {
     #[must_use]
     pub fn is_unmet_sometimes(&self) -> bool {
         self.id.starts_with(SOMETIMES) && self.exercised == 0
+    }
+}
+
+impl Violation {
+    /// Returns true if the formula says more about the failed property than its name does.
+    #[must_use]
+    pub fn has_definition(&self) -> bool {
+        self.formula != self.name && self.formula != Property::ONLY_CHECKED
     }
 }
 
