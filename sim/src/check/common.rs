@@ -23,9 +23,17 @@ pub static REPEATABLE: Property = Property::invariant(
 /// The property that real programs start, and go on running.
 pub static PROGRAMS_RUN: Property = Property::invariant(
     "programs run",
-    "each program becomes ready after its first start, and does not end",
-    "`restarted` and `may_finish` allow a program to end; `eventually` with `Process::is_ready` requires readiness after a restart",
+    "each program becomes ready, and keeps running",
+    "each program is ready after its first start, and each healed one after the faults; `restarted` allows a program to end, \
+     and its child processes to crash",
 );
+
+/// The count of the times that a real program has ended by itself, and not in obedience to `SIGTERM`.
+pub const PROGRAM_EXITS: &str = "program_exits";
+/// The count of the crashed processes of real programs that have gone on running.
+pub const CHILD_CRASHES: &str = "child_crashes";
+/// The count of the healed real programs that were not ready after the faults.
+pub const PROGRAMS_NOT_READY: &str = "programs_not_ready";
 
 /// Returns all common properties.
 #[must_use]

@@ -97,6 +97,13 @@ pub trait Check<M: Machine>: Send {
         true
     }
 
+    /// Returns true if the run must go on although the bounds of all properties are over. This is for a wait that few
+    /// runs need. The check must limit that wait itself.
+    fn needs_overtime(&self, now: TrueTime) -> bool {
+        let _ = now;
+        false
+    }
+
     /// Returns the check's properties with their counts so far.
     fn tallies(&self) -> Vec<PropertyCounts>;
 

@@ -77,8 +77,8 @@ const MAX_IN_FLIGHT: usize = 1 << 20;
 /// The number of events between two checks for cancellation.
 const CANCEL_CHECK_INTERVAL: u64 = 1 << 10;
 
-/// The time between two looks at real programs that are not ready yet.
-const READINESS_INTERVAL: Span = Span::millis(10);
+/// The time between two looks at real programs that are still starting or stopping.
+const POLL_INTERVAL: Span = Span::millis(10);
 
 /// The state of one run.
 struct Run<'r, S: System> {
@@ -307,7 +307,7 @@ impl<'r, S: System> Run<'r, S> {
             if self.cluster.in_flight_count() > MAX_IN_FLIGHT {
                 return Ok(Observed::Inconclusive(self.describe_message_limit()));
             }
-            if event == ScheduledEvent::End || self.is_settled() {
+            if (event == ScheduledEvent::End && !self.needs_overtime()) || self.is_settled() {
                 break;
             }
             self.handle_event(event);
@@ -356,9 +356,20 @@ impl<'r, S: System> Run<'r, S> {
             self.schedule_plan();
             self.with_clients(|workload, context| workload.begin(context));
         } else {
-            let next = self.timeline.time().after(READINESS_INTERVAL);
-            self.timeline.schedule(next, ScheduledEvent::AwaitPrograms);
+            self.postpone(ScheduledEvent::AwaitPrograms);
         }
+    }
+
+    #[cold]
+    fn postpone(&mut self, event: ScheduledEvent) {
+        let next = self.timeline.time().after(POLL_INTERVAL);
+        self.timeline.schedule(next, event);
+    }
+
+    #[cold]
+    fn needs_overtime(&self) -> bool {
+        let now = self.timeline.time();
+        self.timeline.observers.checks.iter().any(|check| check.needs_overtime(now))
     }
 
     /// Handles reached seams and power failures in the middle of a step. They concern the whole run, so the cluster
@@ -466,7 +477,7 @@ impl<'r, S: System> Run<'r, S> {
             ScheduledEvent::FaultEnds(fault_index) => self.end_fault(fault_index),
             ScheduledEvent::ChangeRepeats(index) => self.repeat_change(index),
             ScheduledEvent::Calm => self.begin_calm_phase(),
-            ScheduledEvent::End => {}
+            ScheduledEvent::End => self.postpone(event),
             ScheduledEvent::Reseed => self.reseed(),
             ScheduledEvent::AwaitPrograms => self.await_programs(),
         }
