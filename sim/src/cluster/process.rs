@@ -27,7 +27,7 @@ pub(crate) struct Process<M: Machine> {
     pub(super) faults_keeping_down: BTreeSet<u32>,
     pub(super) faults_keeping_paused: VecDeque<u32>,
     /// True if a fault has sent `SIGTERM` to the present life.
-    pub(super) is_asked_to_stop: bool,
+    pub(crate) is_asked_to_stop: bool,
     /// The remaining effects of the step in which the process was paused. They are carried out when it resumes.
     pub(super) remaining_effects: VecDeque<Effect<M>>,
     /// The activities among those effects, each after the number of the effects before it.
@@ -76,9 +76,9 @@ impl<M: Machine> Process<M> {
         !self.faults_keeping_paused.is_empty()
     }
 
-    /// Returns true if a fault keeps the process down or paused.
+    /// Returns true if a fault keeps the process down or paused, or has asked it to stop.
     pub(crate) fn is_stopped(&self) -> bool {
-        self.is_paused() || !self.faults_keeping_down.is_empty()
+        self.is_paused() || !self.faults_keeping_down.is_empty() || self.is_asked_to_stop
     }
 
     /// Returns true if the process has stopped in its present step, or will stop if that step has another effect.

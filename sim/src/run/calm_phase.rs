@@ -22,6 +22,10 @@ use crate::scenario::{CalmPhase, Ratio};
 use crate::system::{SufficientSets, System};
 use interregnum_core::{NodeId, NodeSet, Span};
 
+/// The longest time for which the calm phase waits for programs that shut down. They get `SIGKILL` after 10 s, but their clocks
+/// may be slow.
+const MAX_STOP_TIME: Span = Span::secs(30);
+
 /// Links that are cut, from each node of the first set to each node of the second.
 type CutLinks = Vec<(NodeSet, NodeSet)>;
 
@@ -45,9 +49,15 @@ struct HealedSet {
 }
 
 impl<S: System> Run<'_, S> {
-    /// Begins the calm phase.
+    /// Begins the calm phase, or postpones it while a program shuts down. That program cannot serve yet, and killing it would
+    /// hide what it does at its end.
     #[cold]
     pub(super) fn begin_calm_phase(&mut self) {
+        let is_stopping = self.cluster.processes().any(|it| it.is_asked_to_stop && !it.is_paused());
+        if is_stopping && self.timeline.time() < self.plan.calm_at.after(MAX_STOP_TIME) {
+            self.cluster.stop_all_watching();
+            return self.postpone(ScheduledEvent::Calm);
+        }
         self.follow_members();
         let now = self.timeline.time();
         self.calm_since = Some(now);
@@ -76,6 +86,12 @@ impl<S: System> Run<'_, S> {
             }
             for process_index in self.cluster.processes_of(node) {
                 if nodes.contains(node) {
+                    if self.cluster.process_at(process_index).is_asked_to_stop {
+                        let note = format!(
+                            "{node} got no time to shut down after SIGTERM, because a fault held it up until the calm phase"
+                        );
+                        self.timeline.observers.report.note(note);
+                    }
                     self.cluster.heal(process_index, &mut self.timeline);
                 } else {
                     self.cluster.cancel_all_interruptions(process_index);
