@@ -38,7 +38,7 @@ impl<'t> Document<'t> {
     pub(crate) fn parse(text: &'t str) -> Result<Self, LocatedMistake> {
         if let Some(offset) = offset_beyond_max_depth(text) {
             let message = format!("more than {MAX_DEPTH} levels deep");
-            let help = "no field of a scenario is that deep: is a bracket missing?";
+            let help = "no field is that deep: is a bracket missing?";
             let mistake = LocatedMistake::new(text, offset..offset + 1, String::new(), message);
             return Err(mistake.with_help(Some(help.to_owned())));
         }

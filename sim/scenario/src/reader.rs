@@ -44,6 +44,12 @@ impl<'t> ScenarioReader<'t> {
         decode(&self.document, &mut self.corrections, &mut self.mistakes)
     }
 
+    /// Returns true if the file leaves out the field at this path, or has a wrong value there.
+    #[must_use]
+    pub fn lacks(&self, path: &str) -> bool {
+        self.document.look_up(path, &self.corrections.skipped).missing.is_some()
+    }
+
     /// Returns true if no mistake has been found.
     #[must_use]
     pub const fn is_clean(&self) -> bool {

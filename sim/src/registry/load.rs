@@ -38,7 +38,12 @@ pub fn load_scenario(
     registry: &Registry,
 ) -> Result<LoadedScenario, Vec<LocatedMistake>> {
     let mut reader = ScenarioReader::parse(file).map_err(|mistake| vec![mistake])?;
-    let Some(scenario) = reader.decode() else { return Err(reader.mistakes()) };
+    let Some(mut scenario) = reader.decode() else { return Err(reader.mistakes()) };
+    if reader.lacks("cluster.nodes")
+        && let Some(count) = registry.find(&scenario.system).and_then(node_count_of_kinds)
+    {
+        scenario.cluster.nodes = count.saturating_add(scenario.members().spares);
+    }
     for mistake in validate(&scenario, registry) {
         reader.add(mistake);
     }
@@ -63,6 +68,12 @@ pub fn load_scenario(
             Err(reader.mistakes())
         }
     }
+}
+
+/// Returns `None` for a system without kinds of nodes.
+fn node_count_of_kinds(system: &dyn AnySystem) -> Option<u8> {
+    let count: u32 = system.node_kinds().iter().map(|kind| kind.nodes.len()).sum();
+    u8::try_from(count).ok().filter(|count| *count > 0)
 }
 
 /// Returns the mistakes in the system's own settings although other parts of the file are wrong. The system only gets a

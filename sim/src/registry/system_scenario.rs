@@ -289,6 +289,10 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
             setup: &self.setup(),
         }));
         warnings.extend(warnings::shortened_faults(&self.scenario, self.survives()));
+        if self.system.real_programs().is_some() && self.scenario.workload.contains_key("clients") {
+            let mistake = Mistake::new("workload.clients", "this field has no effect on programs");
+            warnings.push(mistake.with_help("set `client.count` in the file of `--programs`"));
+        }
         let lists_probes = self.system.probes(&self.setup()).is_some();
         warnings.extend(warnings::idle_limits(&self.scenario, lists_probes));
         let roles = self.system.target_words();

@@ -283,7 +283,7 @@ fn text_that_is_not_json_is_explained() {
     );
     assert_eq!(
         first(&"[".repeat(100_000)),
-        "1:65 : more than 64 levels deep (no field of a scenario is that deep: is a bracket missing?)"
+        "1:65 : more than 64 levels deep (no field is that deep: is a bracket missing?)"
     );
     assert!(first(&format!("{}{}", "[".repeat(64), "]".repeat(64))).contains("expected an object"));
     assert!(first(&" ".repeat(MAX_FILE_BYTES + 1)).contains("larger than"));
