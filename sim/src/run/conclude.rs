@@ -10,7 +10,7 @@ use super::stored_text::{TimeLineRow, Untested};
 use super::verdict::{CLIENTS, CLIENTS_NEVER_SERVED, may_exceed_claims};
 use super::view::RunView;
 use crate::check::planted_bugs::DEVIATIONS;
-use crate::check::{Check, Failure, PropertyCounts, Remark, finding};
+use crate::check::{Check, Failure, PropertyCounts, finding};
 use crate::check::{Finding, Highlight, Property, PropertyKind};
 use crate::cluster::clock::TrueTime;
 use crate::run::outcome::{Caveat, Observed, Outcome, PropertyOutcome, Violation};

@@ -186,8 +186,8 @@ fn equip<S: System>(
 ) {
     cluster.operating_system = system.operating_system().map(AssertUnwindSafe);
     cluster.set_record_kind(S::record_kind);
-    if let Some(programs) = system.real_programs() {
-        cluster.program_outputs = programs.outputs();
+    if let Some(outputs) = system.program_outputs() {
+        cluster.program_outputs = outputs;
         cluster.program_nodes = system.program_nodes(setup);
     }
     cluster.readiness = system.readiness(setup);

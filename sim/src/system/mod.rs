@@ -19,7 +19,9 @@ mod workload;
 pub use crate::check::SufficientSets;
 use crate::check::{BugExemption, Check, PlantedBug, Property, PropertyKind, View};
 use crate::cluster::event::Event;
-use crate::cluster::{ConnectionNews, Deployment, OperatingSystem, Readiness, RealPrograms};
+use crate::cluster::{
+    ConnectionNews, Deployment, OperatingSystem, ProgramOutputs, Readiness, RealPrograms,
+};
 use crate::scenario::{ChaosKind, Mistake, Scenario};
 pub use concat_names::concat_names;
 pub use disks_as_processes::DisksAsProcesses;
@@ -185,6 +187,11 @@ pub trait System: Send + Sync + 'static {
     /// Returns the real programs that some machines stand for. They need [`Self::operating_system`], too.
     fn real_programs(&self) -> Option<&dyn RealPrograms<Self::Process>> {
         None
+    }
+
+    /// Returns the functions by which faults recognise the files of real programs or modules.
+    fn program_outputs(&self) -> Option<ProgramOutputs<Self::Process>> {
+        Some(self.real_programs()?.outputs())
     }
 
     /// Returns the nodes of [`Self::real_programs`]. If there are any, random faults suit timeouts of about a second.
