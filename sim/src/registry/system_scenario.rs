@@ -196,14 +196,18 @@ impl<S: System> SystemScenario<S> {
             return self.run_here(seed, fork, recorder, monitor);
         };
         let mut result = None;
-        let unrecorded = || with_silent_panics(|| drop(self.run_here(seed, fork, None, monitor)));
-        let rehearse = || match self.system.real_programs() {
-            // The run itself is refused again, and only that one prints and saves the logs.
-            Some(_) => drop(catch_unwind(AssertUnwindSafe(unrecorded))),
-            None => unrecorded(),
+        let rehearse = |seed, fork| {
+            let unrecorded =
+                || with_silent_panics(|| drop(self.run_here(seed, fork, None, monitor)));
+            match self.system.real_programs() {
+                // The run itself is refused again, and only that one saves the logs.
+                Some(_) => drop(catch_unwind(AssertUnwindSafe(unrecorded))),
+                None => unrecorded(),
+            }
         };
+        system.set_shared_values(seed, &|| rehearse(0, None));
         let run = || result = Some(self.run_here(seed, fork, recorder.take(), monitor));
-        system.isolate(seed, &rehearse, &mut as_silent_as_here(run));
+        system.isolate(seed, &|| rehearse(seed, fork), &mut as_silent_as_here(run));
         result.expect("`isolate` makes the run")
     }
 
