@@ -27,7 +27,7 @@ pub use level::{Level, Rule};
 pub use losses::{Loss, losses};
 pub use records::{
     Attributes, DiskChange, FileId, Kind, MAX_FILE_BYTES, NAMES_VOLUME, Name, RareChange, Record,
-    SECTOR_BYTES, SyncId, Ticket, lose_whole_blocks,
+    SECTOR_BYTES, SyncId, Ticket, extent_place, is_extent_place, lose_whole_blocks,
 };
 pub use recovery::{Cache, FirstFiles};
 

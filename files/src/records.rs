@@ -38,6 +38,17 @@ pub(crate) const fn names_slot(serial: u64) -> DiskSlot {
     DiskSlot(1 << 63 | serial)
 }
 
+/// Returns the place at which the simulator keeps the record of a sector that a fault has destroyed or dropped. The recovery
+/// takes only the sector's extent from there, because a real file system has the length of a file in its journal.
+pub const fn extent_place(sector: DiskSlot) -> DiskPlace {
+    DiskPlace::local(RANGE_VOLUME, 1 << 63 | sector.0)
+}
+
+/// Returns true for the results of [`extent_place`].
+pub fn is_extent_place(place: DiskPlace) -> bool {
+    place == extent_place(place.slot)
+}
+
 /// A name in a folder.
 pub type Name = Arc<[u8]>;
 

@@ -3,7 +3,7 @@
 use crate::content::sectors_of;
 use crate::records::{Area, Body, FileId, Kind, Record, SECTOR_BYTES, Sector, Source, names_slot};
 use crate::recovery::{Found, Slots};
-use crate::{Inode, Level, Store, index};
+use crate::{Content, Inode, Level, Store, index};
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 use std::collections::BTreeMap;
@@ -123,7 +123,10 @@ impl Inode {
                 self.content.resize(layer.first_sector * SECTOR_BYTES);
             }
             if let Some(stump) = &layer.stump {
-                let stump = Sector { source: Source::Write, ..stump.clone() };
+                let mut stump = stump.clone();
+                if !matches!(stump.source, Source::Damage | Source::Unreadable) {
+                    stump.source = Source::Write;
+                }
                 self.content.sectors.insert(layer.first_sector, stump);
             }
             let sectors = layer.area.sectors_from(0);
@@ -136,6 +139,9 @@ impl Inode {
                     synced_through = synced_through.max(synced);
                 }
                 self.content.sectors.insert(number, sector_of(found, number, rng));
+            }
+            for record in slots.extents(sectors) {
+                restore_extent(&mut self.content, record);
             }
         }
         if let Some((serial, time, reserved_bytes)) = newest {
@@ -159,7 +165,7 @@ impl Inode {
             let stored = self.content.sectors.get(&number).map_or(&[][..], |sector| &sector.bytes);
             let size = index(SECTOR_BYTES.min(appended.end - start));
             let first_missing = stored.len().max(index(appended.start.saturating_sub(start)));
-            if first_missing >= size {
+            if first_missing >= size || self.content.is_damaged(start..start + 1) {
                 continue;
             }
             let mut bytes = stored.to_vec();
@@ -187,6 +193,25 @@ fn has_damaged_length(file: FileId, slots: &Slots<'_>) -> bool {
         .any(|(slot, found)| found.record().is_none() && slot == Area::of(slot).length_slot().start)
 }
 
+/// Gives a sector the extent of the record that a fault has taken, unless the sector was written again.
+fn restore_extent(content: &mut Content, taken: &Record) {
+    let Body::Data { sector, changed, .. } = &taken.body else { return };
+    let number = changed.start / SECTOR_BYTES;
+    let mut source = Source::Record(taken.serial);
+    let mut bytes = Vec::new();
+    if let Some(found) = content.sectors.get(&number) {
+        match found.source {
+            Source::Record(serial) if serial >= taken.serial => return,
+            Source::FailedSync => return,
+            Source::Damage | Source::Unreadable => source = found.source,
+            Source::Record(_) | Source::Write | Source::Gap => {}
+        }
+        bytes = found.bytes.to_vec();
+    }
+    bytes.resize(sector.bytes.len(), 0);
+    content.sectors.insert(number, Sector { bytes: bytes.into(), source, ..*sector });
+}
+
 fn sector_of(found: Found<'_>, number: u64, rng: &mut ChaCha8Rng) -> Sector {
     let source = match found {
         Found::Record(Record { serial, body: Body::Data { sector, .. }, .. }) => {
@@ -200,7 +225,7 @@ fn sector_of(found: Found<'_>, number: u64, rng: &mut ChaCha8Rng) -> Sector {
     };
     let mut noise = [0; index(SECTOR_BYTES)];
     rng.fill_bytes(&mut noise);
-    // The record is gone, so it may have been the last one of the file, and may have followed a hole.
+    // Unless its extent is restored, the sector may have been the last one of the file, and may have followed a hole.
     let recordable_length = (number + 1) * SECTOR_BYTES;
     Sector { bytes: noise.into(), follows: 0, recordable_length, source }
 }

@@ -3,7 +3,7 @@
 use crate::names::Journal;
 use crate::records::{
     Area, Attributes, Body, COUNTER_BITS, Edit, FileId, Kind, MAX_LIVES, NAMES_VOLUME, NameChange,
-    RANGE_VOLUME, Record, SECTOR_BYTES,
+    RANGE_VOLUME, Record, SECTOR_BYTES, extent_place, is_extent_place,
 };
 use crate::syncs::Disk;
 use crate::{FIRST_TIME, Inode, Level, Store, index, number_of};
@@ -47,9 +47,12 @@ impl<'r> Found<'r> {
     }
 }
 
-/// The slots that are not empty, by their volumes. The copy of a sector stands in the place of its original.
 #[derive(Default)]
-pub(crate) struct Slots<'r>(BTreeMap<(u8, DiskSlot), Found<'r>>);
+pub(crate) struct Slots<'r> {
+    /// The slots that are not empty, by their volumes. The copy of a sector stands in the place of its original.
+    found: BTreeMap<(u8, DiskSlot), Found<'r>>,
+    extents: BTreeMap<DiskPlace, &'r Record>,
+}
 
 impl<'r> Slots<'r> {
     pub(crate) fn within(
@@ -57,14 +60,22 @@ impl<'r> Slots<'r> {
         volume: u8,
         slots: Range<DiskSlot>,
     ) -> impl Iterator<Item = (DiskSlot, Found<'r>)> {
-        self.0
+        self.found
             .range((volume, slots.start)..(volume, slots.end))
             .map(|(place, found)| (place.1, *found))
     }
 
+    /// Returns the records that faults have taken from these slots. See [`extent_place`].
+    pub(crate) fn extents(&self, slots: Range<DiskSlot>) -> impl Iterator<Item = &'r Record> {
+        let places = extent_place(slots.start)..extent_place(slots.end);
+        self.extents.range(places).map(|(_, record)| *record)
+    }
+
     /// Returns each record after its volume and its slot.
     pub(crate) fn records(&self) -> impl Iterator<Item = (u8, DiskSlot, &'r Record)> {
-        self.0.iter().filter_map(|((volume, slot), found)| Some((*volume, *slot, found.record()?)))
+        self.found
+            .iter()
+            .filter_map(|((volume, slot), found)| Some((*volume, *slot, found.record()?)))
     }
 
     /// Returns false if the slot already has a record that is at least as new. A copy does not repair a damaged slot.
@@ -73,13 +84,13 @@ impl<'r> Slots<'r> {
         let key = (file.map_or(volume_of(place), FileId::volume), place.slot);
         let serial_of = |found: &Found<'_>| found.record().map(|record| record.serial);
         let is_copy = volume_of(place) == RANGE_VOLUME;
-        let is_newer = match self.0.get(&key) {
+        let is_newer = match self.found.get(&key) {
             Some(Found::Damaged | Found::Unreadable) => !is_copy,
             Some(old) => serial_of(old) < serial_of(&found),
             None => true,
         };
         if is_newer {
-            self.0.insert(key, found);
+            self.found.insert(key, found);
         }
         is_newer
     }
@@ -201,6 +212,10 @@ impl Store {
         let mut newest = 0;
         for (place, content) in image.iter() {
             let found = match content {
+                SlotContent::Intact { record, .. } if is_extent_place(place) => {
+                    slots.extents.insert(place, record);
+                    continue;
+                }
                 SlotContent::Intact { home, record } if *home == place => {
                     newest = newest.max(record.serial);
                     // After a crash, any record may still be unsynced.

@@ -291,6 +291,7 @@ impl<M: Machine> Cluster<M> {
                 driver.see(self, &Event::Erased { node, volume, slots, by });
             }
             &ChangeKind::Misdirected { ref stored, target, fault } => {
+                let stored = stored.clone();
                 let at = stored.home;
                 let kind = (self.record_kind)(&stored.record);
                 driver.see(self, &Event::Damaged { node, at, harm: Harm::Lost, record: kind });
@@ -298,7 +299,9 @@ impl<M: Machine> Cluster<M> {
                     let at = DiskPlace { volume: at.volume, slot };
                     let record = self.record_kind_at(node, volume, slot);
                     driver.see(self, &Event::Damaged { node, at, harm: Harm::Overwritten, record });
+                    self.keep_extent_at(node, volume, slot);
                 }
+                self.keep_extent(node, stored);
                 self.record_fault_effect(fault);
                 self.add_affected_record(fault, kind);
             }

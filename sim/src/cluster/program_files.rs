@@ -1,12 +1,12 @@
 //! The records that belong to the files of real programs. Faults know their paths, and treat them as a file system would.
 
-use super::disk_content::DurableContent;
+use super::disk_content::{DurableContent, StoredRecord};
 use super::{Cluster, DiskAccess, DiskFaultEffect, DiskOperation, Driver, PendingAction};
 use crate::scenario::{PathPattern, SeamTrigger};
 use interregnum_core::{
     DiskError, DiskImage, DiskPlace, DiskSlot, Effect, FileOperation, Machine, NodeId, Volume,
 };
-use interregnum_files::{RareChange, Record, Ticket};
+use interregnum_files::{RareChange, Record, Ticket, extent_place, is_extent_place};
 
 /// The functions that recognise the outputs of real programs. They return `None` or false for those of other nodes.
 pub struct ProgramOutputs<M: Machine> {
@@ -38,10 +38,32 @@ impl<M: Machine> Cluster<M> {
         files: Option<&PathPattern>,
     ) -> bool {
         match self.file_record_at(node, volume, slot) {
+            Some(_) if is_extent_place(DiskPlace::local(volume, slot.0)) => false,
             Some(record) => {
                 record.is_data() && files.is_none_or(|files| files.matches(record.path()))
             }
             None => files.is_none(),
+        }
+    }
+
+    /// Calls [`Self::keep_extent`] for the record in a slot that a fault is about to destroy.
+    pub(super) fn keep_extent_at(&mut self, node: NodeId, volume: u8, slot: DiskSlot) {
+        if let Some(DurableContent::Record(stored)) = self.volume(node, volume).content(slot) {
+            let stored = stored.clone();
+            self.keep_extent(node, stored);
+        }
+    }
+
+    /// Sets the record of a sector aside, so that a fault which takes its bytes does not change the length of its file.
+    #[cold]
+    pub(super) fn keep_extent(&mut self, node: NodeId, taken: StoredRecord<M::Record>) {
+        let Some(record) = (self.program_outputs.record)(&taken.record) else { return };
+        let home = extent_place(taken.home.slot);
+        let Volume::Local(volume) = home.volume else { unreachable!("files use no shared disk") };
+        let kept = self.file_record_at(node, volume, home.slot);
+        if kept.is_none_or(|kept| kept.serial() < record.serial()) {
+            let content = DurableContent::Record(StoredRecord { home, record: taken.record });
+            self.volume(node, volume).set_content(home.slot, content);
         }
     }
 
