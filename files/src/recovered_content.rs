@@ -1,7 +1,7 @@
 //! Builds the content of each file from the records that the disk has kept.
 
 use crate::content::sectors_of;
-use crate::records::{Area, Body, FileId, Kind, Record, SECTOR_BYTES, Sector, Source, names_slot};
+use crate::records::{Area, Body, FileId, Kind, Record, SECTOR_BYTES, Sector, Source};
 use crate::recovery::{Found, Slots};
 use crate::{Content, Inode, Level, Store, index};
 use rand_chacha::ChaCha8Rng;
@@ -32,12 +32,6 @@ impl Store {
             }
             let last = inode.content.sectors.last_key_value();
             let end = last.map_or(0, |(number, it)| number * SECTOR_BYTES + it.bytes.len() as u64);
-            if self.level == Level::Wasi
-                && length_record.is_none()
-                && has_damaged_length(*file, slots)
-            {
-                length = end;
-            }
             self.has_damage |= inode.content.is_damaged(0..length);
             inode.content.resize(length);
             if end > length {
@@ -184,13 +178,6 @@ impl Inode {
         }
         gaps
     }
-}
-
-/// A damaged slot does not name its file, so this looks at all later areas on the volume.
-fn has_damaged_length(file: FileId, slots: &Slots<'_>) -> bool {
-    let mut later = slots.within(file.volume(), Area(file.0).slots().start..names_slot(0));
-    later
-        .any(|(slot, found)| found.record().is_none() && slot == Area::of(slot).length_slot().start)
 }
 
 /// Gives a sector the extent of the record that a fault has taken, unless the sector was written again.

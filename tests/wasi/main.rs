@@ -200,20 +200,23 @@ fn a_failed_sync_may_end_a_module_and_damaged_data_is_noise() {
 }
 
 #[test]
-fn faults_aim_at_the_sync_of_a_folder_at_lengths_and_at_names() {
+fn faults_aim_at_the_sync_of_a_folder_and_spare_lengths_and_names() {
     let with_faults = |faults: Value| {
         let other = json!({ "chaos": null, "faults": faults, "duration": "4s" });
         Folder::new("c").with("unique-ids", json!({ "durable": true }), other)
     };
     let aimed = json!({ "at": "1s", "when": { "seam": "directory-sync", "side": "after" }, "for": "1s", "power_loss": { "target": "all" } });
     with_faults(json!([aimed])).expect("run s.json --module node.wasm", 0, "passed");
-    for (records, code, text) in
-        [("length", 0, "passed"), ("names", 1, "the names of its files are damaged")]
-    {
+    for records in ["length", "names"] {
         let rot = json!({ "at": "1s", "rot": { "target": "all", "records": records } });
         let crash = json!({ "at": "1s", "for": "1s", "crash": { "target": "all" } });
-        with_faults(json!([crash, rot])).expect("run s.json --module node.wasm", code, text);
+        with_faults(json!([crash, rot])).expect("run s.json --module node.wasm", 3, "no effect");
     }
+    let crash = json!({ "at": "1s", "for": "500ms", "crash": { "target": "all" } });
+    let errors =
+        json!({ "at": "1s", "for": "1s", "disk_error": { "target": "all", "ratio": "100%" } });
+    let folder = with_faults(json!([crash, errors]));
+    folder.expect("replay s.json --module node.wasm --seed 1", 0, "ends after a failed sync");
 }
 
 #[test]

@@ -4,6 +4,7 @@ use crate::checks::{Conduct, LIMITS, RUNS, STEPS};
 use crate::module::Module;
 use crate::node::{Config, Node};
 use crate::os::{Command, Record};
+use interregnum_sim::cluster::ProgramOutputs;
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Duration;
 use interregnum_workloads::{Callers, Clients, Kind, Load, PROPERTIES, SERVED, checks, grid};
@@ -129,6 +130,14 @@ impl System for WasiSystem {
 
     fn service(&self) -> Option<&'static Property> {
         Some(&SERVED)
+    }
+
+    fn program_outputs(&self) -> Option<ProgramOutputs<Node>> {
+        Some(ProgramOutputs {
+            record: |record| Some(&record.0),
+            ticket: |_| None,
+            is_line: |_| false,
+        })
     }
 
     fn record_kind(record: &Record) -> &'static str {

@@ -116,14 +116,16 @@ impl<M: Machine> Cluster<M> {
     ) -> DiskChange<M::Record> {
         let DiskChange { by, cause, kind } = change;
         let mut access = DiskAccess::of(DiskOperation::Erase);
+        let mut is_in_journal = false;
         if let ChangeKind::Write(stored) = &kind {
             access = DiskAccess::of(DiskOperation::Write);
             access.record_kind = (self.record_kind)(&stored.record);
-            if let Some(record) = (self.program_outputs.record)(&stored.record)
-                && record.is_data()
-            {
-                access.operation = DiskOperation::WriteBack;
-                access.path = Some(record.path());
+            if let Some(record) = (self.program_outputs.record)(&stored.record) {
+                is_in_journal = !record.is_data();
+                if record.is_data() && self.program_nodes.contains(disk) {
+                    access.operation = DiskOperation::WriteBack;
+                    access.path = Some(record.path());
+                }
             }
         }
         // A file system protects names and lengths by its journal.
@@ -133,6 +135,8 @@ impl<M: Machine> Cluster<M> {
         let effect = driver.disk_fault_effect(self, disk, by.node, access);
         let kind = match (effect, kind) {
             (DiskFaultEffect::Fails { error, .. }, _) => ChangeKind::Failed(error),
+            // A module's change of a name or a length can fail its next sync, but is never lost in silence.
+            (_, kind) if is_in_journal => kind,
             (DiskFaultEffect::Lost { fault }, ChangeKind::Write(stored)) => {
                 ChangeKind::Misdirected { stored, target: None, fault }
             }
@@ -330,8 +334,11 @@ impl<M: Machine> Cluster<M> {
             self.record_fault_effect(fault);
         }
         self.processes[process_index].has_misread_disk = false;
-        // A real program meets errors in its own calls of `read`.
-        if driver.has_disk_faults() && !self.program_nodes.contains(node) {
+        // A real program meets errors in its own calls of `read`. For a module, they would look like lasting damage.
+        if driver.has_disk_faults()
+            && !self.program_nodes.contains(node)
+            && !self.holds_files(&image)
+        {
             self.apply_read_faults(process_index, &mut image, driver);
         }
         image

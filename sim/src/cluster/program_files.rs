@@ -1,4 +1,5 @@
-//! The records that belong to the files of real programs. Faults know their paths, and treat them as a file system would.
+//! The records that belong to the files of real programs and modules. Faults know their paths, and treat them as a file
+//! system would.
 
 use super::disk_content::{DurableContent, StoredRecord};
 use super::{Cluster, DiskAccess, DiskFaultEffect, DiskOperation, Driver, PendingAction};
@@ -72,6 +73,12 @@ impl<M: Machine> Cluster<M> {
             DurableContent::Record(stored) => (self.program_outputs.record)(&stored.record),
             DurableContent::Defective(..) => None,
         }
+    }
+
+    /// Returns true if the image has a record of a file.
+    pub(super) fn holds_files(&self, image: &DiskImage<M::Record>) -> bool {
+        let record_of = self.program_outputs.record;
+        image.iter().any(|(place, _)| image.record(place).and_then(record_of).is_some())
     }
 
     /// Returns the path of the file that an effect changes.

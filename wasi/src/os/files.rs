@@ -5,10 +5,8 @@
 
 use super::memory::index;
 use super::{Errno, Record};
-use interregnum_core::{DiskImage, Life, SlotContent, Volume};
-use interregnum_files::{
-    Cache, Content, FileId, FirstFiles, Full, Kind, Level, NAMES_VOLUME, Store,
-};
+use interregnum_core::{DiskImage, Life, SlotContent};
+use interregnum_files::{Cache, Content, FileId, FirstFiles, Full, Kind, Level, Store};
 
 /// The limit for the sum of all lengths, so holes count.
 pub(super) const MAX_DATA_BYTES: u64 = 64 << 20;
@@ -43,12 +41,11 @@ impl Files {
         life: Life,
         seed: u64,
     ) -> Result<Self, &'static str> {
-        let image = unwrap_disk(image).ok_or("the names of its files are damaged")?;
         let mut first_files = FirstFiles::new(Level::Wasi);
         for name in ["data", "tmp"] {
             first_files.add(FileId::ROOT, name.as_bytes(), Kind::Folder, MODE);
         }
-        match first_files.recover(&image, &Cache::default(), life, seed) {
+        match first_files.recover(&unwrap_disk(image), &Cache::default(), life, seed) {
             Ok(store) => Ok(Self { store, added_bytes: 0 }),
             Err(_) => Err("it has started too often for its files"),
         }
@@ -152,20 +149,19 @@ impl Files {
     }
 }
 
-/// Returns the disk with the records of the store, unless names are damaged. The store would silently end its journal there.
-fn unwrap_disk(image: &DiskImage<Record>) -> Option<DiskImage<interregnum_files::Record>> {
+/// Returns the disk with the records of the store.
+fn unwrap_disk(image: &DiskImage<Record>) -> DiskImage<interregnum_files::Record> {
     let mut unwrapped = DiskImage::default();
     for (place, content) in image.iter() {
         let content = match content {
             SlotContent::Intact { home, record } if *home == place => {
                 SlotContent::Intact { home: place, record: record.0.clone() }
             }
-            _ if place.volume == Volume::Local(NAMES_VOLUME) => return None,
             _ => SlotContent::Damaged,
         };
         unwrapped.set(place, content);
     }
-    Some(unwrapped)
+    unwrapped
 }
 
 #[cfg(test)]
@@ -238,22 +234,6 @@ mod tests {
         let other = files.find("/3").unwrap();
         assert_eq!(files.write(other, 0, b"ab"), Err(Errno::NoSpace));
         assert_eq!(files.write(other, 0, b"a"), Ok(()));
-    }
-
-    #[test]
-    fn a_torn_length_leaves_the_synced_one() {
-        let mut disk = Disk::default();
-        let mut files = Files::default();
-        let file = files.create("/a", Kind::Regular).unwrap();
-        files.write(file, 0, b"synced").unwrap();
-        files.store.sync_all();
-        files.write(file, 6, b"later").unwrap();
-        disk.follow(&mut files);
-        let (place, length) = disk.unsynced.pop().unwrap();
-        assert_eq!(format!("{:?}", length.unwrap()), "Length(/a, 11B)");
-        disk.durable.set(place, SlotContent::Damaged);
-        let files = Files::recover(&disk.durable, Life(1), 0).unwrap();
-        assert_eq!(content(&files, "/a").unwrap(), b"synced");
     }
 
     proptest! {

@@ -23,7 +23,9 @@ impl<S: System> Run<'_, S> {
         let Some(mut rng) = self.fault_states[fault_index as usize].rng.take() else { return };
         // The share of unsynced changes that survive is 0, 1/4, 1/2, 3/4 or 1.
         let keep = Ratio::ppm(u32::try_from(rng.word() % 5).unwrap_or(0) * 250_000);
-        let mut had_effect = if self.cluster.program_nodes.contains(node) {
+        let has_files = self.cluster.program_nodes.contains(node)
+            || self.cluster.unsynced_file_records(node).iter().any(Option::is_some);
+        let mut had_effect = if has_files {
             self.lose_changes_of_files(fault_index, node, keep, &mut rng)
         } else {
             self.lose_changes(fault_index, node, keep, None, &mut rng)
@@ -75,10 +77,14 @@ impl<S: System> Run<'_, S> {
         keep: Ratio,
         rng: &mut SeededRng,
     ) -> bool {
-        let Some(programs) = self.system.real_programs() else { return false };
-        self.cluster.add_cached_writes(node, programs.take_cached_writes(node), &mut self.timeline);
-        let before =
-            if self.timeline.is_traced() { Some(self.cluster.readable_image(node)) } else { None };
+        let mut before = None;
+        if let Some(programs) = self.system.real_programs() {
+            let writes = programs.take_cached_writes(node);
+            self.cluster.add_cached_writes(node, writes, &mut self.timeline);
+            if self.timeline.is_traced() {
+                before = Some(self.cluster.readable_image(node));
+            }
+        }
         let fault = &self.plan.faults[fault_index as usize].fault;
         let records = self.cluster.unsynced_file_records(node);
         let lost = choose_lost_changes(fault, node, &records, keep, rng.word());
