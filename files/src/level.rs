@@ -17,8 +17,8 @@ pub enum Level {
     /// All that POSIX allows. A file may get its new length without its data, and then has zeros or garbage. Any subset of the
     /// changes of names survives, and each of them needs a sync of its own folder.
     Posix,
-    /// The rules of WebAssembly modules. They are those of POSIX, except that there is no garbage, a prefix of the changes of
-    /// names survives, and a sync of any folder covers all of them.
+    /// The rules that WebAssembly modules had in earlier releases. They are those of POSIX, except that there is no garbage, a
+    /// prefix of the changes of names survives, and a sync of any folder covers all of them.
     Wasi,
 }
 

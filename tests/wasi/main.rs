@@ -81,9 +81,13 @@ fn go_and_c_give_equal_fingerprints_with_one_job_and_with_two() {
 
 #[test]
 fn raft_survives_partitions_and_power_failures() {
-    let runs = Folder::new("raft-kv").runs("--workload lin-kv --durable --seeds 0..100");
-    let not_passed: Vec<_> = runs.iter().filter(|run| run["verdict"] != "passed").collect();
-    assert!(runs.len() == 100 && not_passed.is_empty(), "{not_passed:?}");
+    for posix_files in [false, true] {
+        let settings = json!({ "durable": true, "posix_files": posix_files });
+        let folder = Folder::new("raft-kv").with("lin-kv", settings, Value::Null);
+        let runs = folder.runs("s.json --seeds 0..100");
+        let not_passed: Vec<_> = runs.iter().filter(|run| run["verdict"] != "passed").collect();
+        assert!(runs.len() == 100 && not_passed.is_empty(), "{not_passed:?}");
+    }
 }
 
 #[test]
@@ -96,7 +100,8 @@ fn mistakes_with_files_are_caught_and_explained_by_the_lost_write() {
         ("rename-without-fsync", "/data/log.new"),
     ];
     let check = |mistake: &str, lost: &str| {
-        let settings = json!({ "durable": true, "env": { "MISTAKE": mistake } });
+        let settings =
+            json!({ "durable": true, "posix_files": true, "env": { "MISTAKE": mistake } });
         let folder = Folder::new("raft-kv").with("lin-kv", settings, Value::Null);
         let mut runs = (0..300)
             .step_by(4)
@@ -119,6 +124,21 @@ fn mistakes_with_files_are_caught_and_explained_by_the_lost_write() {
             scope.spawn(move || check(mistake, lost));
         }
     });
+}
+
+#[test]
+fn a_sync_of_the_wrong_folder_fails_only_with_posix_files() {
+    let power_loss = json!({ "at": "1s", "for": "1s", "power_loss": { "target": "all" } });
+    for (mode, posix_files, code, text) in [
+        ("wrong-folder", true, 1, "has returned before"),
+        ("wrong-folder", false, 0, "passed"),
+        ("", true, 0, "passed"),
+    ] {
+        let settings = json!({ "durable": true, "posix_files": posix_files, "args": [mode] });
+        let other = json!({ "chaos": null, "faults": [power_loss], "duration": "4s" });
+        let folder = Folder::new("c").with("unique-ids", settings, other);
+        folder.expect("run s.json --module node.wasm --seeds 0..5 --reduction 0%", code, text);
+    }
 }
 
 #[test]

@@ -30,7 +30,7 @@ static char *field(const char *name, char value[64]) {
 // Returns a number that no earlier life has returned.
 static long next_number(void) {
     long number = 0;
-    int file = open("/data/counter", O_RDWR | O_CREAT | O_SYNC), folder = open("/data", O_RDONLY | O_DIRECTORY);
+    int file = open("/data/counter", O_RDWR | O_CREAT | O_SYNC), folder = open(is("wrong-folder") ? "/tmp" : "/data", O_RDONLY | O_DIRECTORY);
     if (pread(file, &number, sizeof number, 0) < 0) exit(1);
     number++;
     if (pwrite(file, &number, sizeof number, 0) < 0 || fsync(folder) < 0) exit(1);

@@ -1,12 +1,12 @@
 //! The machine of a node. A step gives the module its input, runs it until it waits, and turns its output into effects.
 
 use crate::module::{Module, Process};
-use crate::os::{Cause, Command, Files, Interrupt, Os, Output, Record, Stop};
+use crate::os::{Cause, Command, Files, Interrupt, Os, Output, Record, Stop, Ticket};
 use interregnum_core::{
     Context, DiskImage, DiskOutcome, Input, Machine, Never, NodeId, ProcessId, Span, StableHash,
     Window,
 };
-use interregnum_files::{DiskChange, Ticket};
+use interregnum_files::{DiskChange, Level};
 use interregnum_workloads::{
     Message, Printed, Reply, Request, SETUP_CLIENT, Text, parse_line, request_line,
 };
@@ -31,6 +31,7 @@ const MAX_WAIT: Span = Span::secs(365 * 24 * 3_600);
 pub(crate) struct Config {
     pub(crate) module: Arc<Module>,
     pub(crate) command: Arc<Command>,
+    pub(crate) level: Level,
     pub(crate) node_count: u8,
     /// The request `topology`, if the workload has it.
     pub(crate) topology: Option<Value>,
@@ -103,7 +104,7 @@ impl Machine for Node {
 
     fn boot(config: &Arc<Config>, image: &DiskImage<Record>, cx: &mut Context<'_, Self>) -> Self {
         let seed = u64::from(cx.pick(NonZeroU32::MAX)) << 32 | u64::from(cx.pick(NonZeroU32::MAX));
-        let files = match Files::recover(image, cx.life(), !seed) {
+        let files = match Files::recover(config.level, image, cx.life(), !seed) {
             Ok(files) => {
                 // If modules ran here, all of them would run before the failure of the first one ends the run.
                 cx.arm((), Window::exactly(Span::ZERO));
@@ -143,7 +144,7 @@ impl Machine for Node {
             Input::Disk { ticket, outcome } => {
                 let error =
                     if let DiskOutcome::Failed(error) = outcome { Some(error) } else { None };
-                self.process.os_mut().end_sync(ticket.number, error);
+                self.process.os_mut().end_sync(ticket.sync.number, error);
             }
             Input::Timer(()) | Input::Notice { .. } | Input::Exited { .. } => {}
         }
@@ -184,8 +185,11 @@ impl Node {
             return Err(stop);
         }
         loop {
-            let result =
-                if self.process.os().awaited_sync.is_none() { self.process.run() } else { Ok(()) };
+            let result = if self.process.os().awaited_syncs.is_empty() {
+                self.process.run()
+            } else {
+                Ok(())
+            };
             let unread = self.process.os().stdin.len();
             for output in std::mem::take(&mut self.process.os_mut().outputs) {
                 // The messages of a flood would only make its failure slow.
@@ -198,7 +202,7 @@ impl Node {
             result?;
             let os = self.process.os_mut();
             // The answer to `init` may need other nodes.
-            if self.phase == Phase::Serving || os.stdin.is_empty() && os.awaited_sync.is_none() {
+            if self.phase == Phase::Serving || os.stdin.is_empty() && os.awaited_syncs.is_empty() {
                 os.stdin.extend(self.early_messages.drain(..));
             }
             if self.phase == Phase::Serving {
@@ -222,7 +226,10 @@ impl Node {
                 cx.write_range(at, records.into_iter().map(Record).collect::<Vec<_>>());
             }
             Output::Disk(DiskChange::Erase(volume, slots)) => cx.erase(volume, slots),
-            Output::Disk(DiskChange::Sync(volume, ticket)) => cx.sync(volume, ticket),
+            Output::Disk(DiskChange::Sync(volume, sync)) => {
+                let is_for_folder = self.process.os().folder_sync == Some(sync.number);
+                cx.sync(volume, Ticket { sync, is_for_folder });
+            }
             Output::Line(line) if line.trim_ascii().is_empty() => {}
             Output::Line(line) => match parse_line(&line, config.node_count)? {
                 Printed::Message(to, message) => cx.send(ProcessId::main(to), message),

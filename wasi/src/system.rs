@@ -4,6 +4,7 @@ use crate::checks::{Conduct, LIMITS, RUNS, STEPS};
 use crate::module::Module;
 use crate::node::{Config, Node};
 use crate::os::{Command, Record};
+use interregnum_files::Level;
 use interregnum_sim::cluster::ProgramOutputs;
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Duration;
@@ -39,6 +40,9 @@ struct WasiSystem(Option<Arc<Module>>);
 struct Settings {
     /// True if the module keeps its state in files. Random faults then include crashes, power failures and slow disks.
     durable: bool,
+    /// True if a power failure can leave any state of the files that POSIX allows. Otherwise it leaves only states that ext4,
+    /// XFS or btrfs can leave.
+    posix_files: bool,
     /// The module's arguments, after its name.
     args: Vec<String>,
     /// The module's whole environment.
@@ -56,6 +60,7 @@ impl Default for Settings {
         let recovery = Duration(Span::secs(20));
         Self {
             durable: false,
+            posix_files: false,
             args: Vec::new(),
             env: BTreeMap::new(),
             recovery,
@@ -92,7 +97,8 @@ impl System for WasiSystem {
         let environment = env.iter().map(|(name, value)| format!("{name}={value}")).collect();
         let command = Arc::new(Command { arguments, environment, fuel: *fuel });
         let topology = (setup.load.name == Kind::Broadcast).then(|| grid(node_count));
-        let config = Arc::new(Config { module, command, node_count, topology });
+        let level = if setup.settings.posix_files { Level::Posix } else { Level::Linux };
+        let config = Arc::new(Config { module, command, level, node_count, topology });
         Ok(Deployment::one_each(node_count, |_| Arc::clone(&config)))
     }
 
@@ -145,9 +151,8 @@ impl System for WasiSystem {
     }
 
     fn seam(event: &Event<'_, Node>) -> Option<&'static str> {
-        // A sync of any folder is one of the root.
         match event {
-            Event::DiskDone { ticket, .. } if ticket.path() == "/" => Some(DIRECTORY_SYNC),
+            Event::DiskDone { ticket, .. } if ticket.is_for_folder => Some(DIRECTORY_SYNC),
             _ => None,
         }
     }

@@ -2,7 +2,7 @@
 
 use super::files::MAX_DATA_BYTES;
 use super::memory::index;
-use super::{Errno, Interrupt, Memory, Os, Outcome};
+use super::{Errno, Files, Interrupt, Memory, Os, Outcome};
 use interregnum_files::{FileId, Kind};
 use std::collections::BTreeMap;
 
@@ -32,8 +32,11 @@ const FILE: u64 = 4;
 #[derive(Clone)]
 enum Target {
     Stdin,
-    Output { is_error: bool },
-    Folder(String),
+    Output {
+        is_error: bool,
+    },
+    /// The path is the one under which it was opened.
+    Folder(FileId, String),
     File(FileId),
 }
 
@@ -50,7 +53,7 @@ pub(super) struct Descriptors(BTreeMap<u64, Descriptor>);
 
 impl Descriptors {
     /// The streams are terminals that cannot seek. Otherwise C would keep its output in a buffer.
-    pub(super) fn new() -> Self {
+    pub(super) fn new(files: &mut Files) -> Self {
         let stream = |target| Descriptor {
             target,
             flags: 0,
@@ -60,7 +63,11 @@ impl Descriptors {
         };
         let streams =
             [Target::Stdin, Target::Output { is_error: false }, Target::Output { is_error: true }];
-        let root = Descriptor { rights: ALL_RIGHTS, ..stream(Target::Folder(String::new())) };
+        files.store.open(FileId::ROOT);
+        let root = Descriptor {
+            rights: ALL_RIGHTS,
+            ..stream(Target::Folder(FileId::ROOT, String::new()))
+        };
         Self((0..).zip(streams.map(stream).into_iter().chain([root])).collect())
     }
 
@@ -77,7 +84,7 @@ impl Descriptor {
     const fn file(&self) -> Result<FileId, Errno> {
         match self.target {
             Target::File(file) => Ok(file),
-            Target::Folder(_) => Err(Errno::IsFolder),
+            Target::Folder(..) => Err(Errno::IsFolder),
             Target::Stdin | Target::Output { .. } => Err(Errno::NoSeek),
         }
     }
@@ -98,7 +105,7 @@ impl Os {
 
     /// Returns the path from the root, such as `/data/log`. That of the root is empty.
     pub(super) fn resolve(&self, fd: u64, relative: &str) -> Outcome<String> {
-        let Target::Folder(mut path) = self.descriptors.get(fd)?.target.clone() else {
+        let Target::Folder(_, mut path) = self.descriptors.get(fd)?.target.clone() else {
             return Err(Errno::NotFolder.into());
         };
         for part in relative.split('/').filter(|part| !["", "."].contains(part)) {
@@ -126,7 +133,8 @@ impl Os {
                 if how & ONLY_FOLDER == 0 && rights & MAY_WRITE != 0 {
                     return Err(Errno::IsFolder.into());
                 }
-                Target::Folder(path)
+                self.files.store.open(file);
+                Target::Folder(file, path)
             }
             Ok(_) if how & ONLY_FOLDER != 0 => return Err(Errno::NotFolder.into()),
             Ok(file) => Target::File(file),
@@ -147,7 +155,7 @@ impl Os {
 
     pub(super) fn close(&mut self, fd: u64) -> Outcome {
         let closed = self.descriptors.0.remove(&fd).ok_or(Errno::BadDescriptor)?;
-        if let Target::File(file) = closed.target {
+        if let Target::File(file) | Target::Folder(file, _) = closed.target {
             self.files.store.close(file);
         }
         Ok(())
@@ -217,9 +225,7 @@ impl Os {
 
     pub(super) fn sync_descriptor(&mut self, fd: u64) -> Outcome {
         match self.descriptors.get(fd)?.target {
-            Target::File(file) => self.sync(file),
-            // A sync of any folder covers all names, and this folder may have been removed.
-            Target::Folder(_) => self.sync(FileId::ROOT),
+            Target::File(file) | Target::Folder(file, _) => self.sync(file, 0..MAX_DATA_BYTES),
             Target::Stdin | Target::Output { .. } => Err(Errno::Invalid.into()),
         }
     }
@@ -276,6 +282,7 @@ impl Os {
             return self.print(is_error, &bytes);
         }
         let file = descriptor.file_for(MAY_WRITE)?;
+        let mut written = 0..0;
         // A repeated call has only waited for its sync.
         if self.sync_result.is_none() && !bytes.is_empty() {
             let at = match offset {
@@ -284,8 +291,9 @@ impl Os {
                 None => descriptor.position,
             };
             self.files.write(file, at, &bytes)?;
-            descriptor.position = offset.map_or(at + bytes.len() as u64, |_| descriptor.position);
+            written = at..at + bytes.len() as u64;
+            descriptor.position = offset.map_or(written.end, |_| descriptor.position);
         }
-        if descriptor.flags & SYNC_WRITES == 0 { Ok(()) } else { self.sync(file) }
+        if descriptor.flags & SYNC_WRITES == 0 { Ok(()) } else { self.sync(file, written) }
     }
 }

@@ -30,18 +30,20 @@ impl From<Full> for Errno {
 
 impl Default for Files {
     fn default() -> Self {
-        Self::recover(&DiskImage::default(), Life(0), 0).expect("an empty disk is sound")
+        Self::recover(Level::Linux, &DiskImage::default(), Life(0), 0)
+            .expect("an empty disk is sound")
     }
 }
 
 impl Files {
     /// Reads the files of a node, or returns the reason why it cannot start. Damaged sectors become noise, which `seed` chooses.
     pub(crate) fn recover(
+        level: Level,
         image: &DiskImage<Record>,
         life: Life,
         seed: u64,
     ) -> Result<Self, &'static str> {
-        let mut first_files = FirstFiles::new(Level::Wasi);
+        let mut first_files = FirstFiles::new(level);
         for name in ["data", "tmp"] {
             first_files.add(FileId::ROOT, name.as_bytes(), Kind::Folder, MODE);
         }
@@ -257,7 +259,7 @@ mod tests {
                         disk.keep(|_| { luck = luck.rotate_left(1); luck & 1 == 0 });
                         disk.unsynced.clear();
                         life.0 += 1;
-                        files = Files::recover(&disk.durable, life, 0).unwrap();
+                        files = Files::recover(Level::Linux, &disk.durable, life, 0).unwrap();
                         promised[which] = before;
                         for (path, promised) in paths.iter().zip(&promised) {
                             let found = content(&files, path);

@@ -18,13 +18,14 @@ mod records;
 pub(crate) use calls::find_call;
 pub(crate) use files::Files;
 pub(crate) use memory::Memory;
-pub(crate) use records::Record;
+pub(crate) use records::{Record, Ticket};
 
 use descriptors::Descriptors;
 use interregnum_core::{DiskError, Span, StableHash};
 use interregnum_files::{DiskChange, FileId, SECTOR_BYTES, SyncId};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use std::collections::VecDeque;
+use std::ops::Range;
 use std::sync::Arc;
 
 pub(crate) type Outcome<T = ()> = Result<T, Interrupt>;
@@ -154,9 +155,11 @@ pub(crate) struct Os {
     pub(crate) unfinished_lines: [Vec<u8>; 2],
     descriptors: Descriptors,
     files: Files,
-    /// The sync for which the present call waits. Until it ends, the module does not run.
-    pub(crate) awaited_sync: Option<SyncId>,
-    /// The result of the sync for which the present call has waited.
+    /// The syncs for which the present call waits. Until they end, the module does not run.
+    pub(crate) awaited_syncs: Vec<SyncId>,
+    /// The latest sync that was begun for a folder.
+    pub(crate) folder_sync: Option<SyncId>,
+    /// The result of the syncs for which the present call has waited.
     sync_result: Option<Result<(), DiskError>>,
     /// True if the last sync has failed. The module may then give up.
     pub(crate) has_failed_sync: bool,
@@ -168,7 +171,7 @@ pub(crate) struct Os {
 }
 
 impl Os {
-    pub(crate) fn new(command: Arc<Command>, files: Files, seed: u64) -> Self {
+    pub(crate) fn new(command: Arc<Command>, mut files: Files, seed: u64) -> Self {
         Self {
             rng: SeededRng::new(seed, RandomSource::Workload),
             input_time: 0,
@@ -179,9 +182,10 @@ impl Os {
             yield_count: 0,
             stdin: VecDeque::new(),
             unfinished_lines: Default::default(),
-            descriptors: Descriptors::new(),
+            descriptors: Descriptors::new(&mut files),
             files,
-            awaited_sync: None,
+            awaited_syncs: Vec::new(),
+            folder_sync: None,
             sync_result: None,
             has_failed_sync: false,
             outputs: Vec::new(),
@@ -209,9 +213,12 @@ impl Os {
     /// Takes the disk's result of a sync. No call waits for a sync that the store has begun by itself.
     pub(crate) fn end_sync(&mut self, sync: SyncId, error: Option<DiskError>) {
         let error = self.files.store.end_sync(sync, error);
-        if self.awaited_sync == Some(sync) {
-            self.awaited_sync = None;
-            self.sync_result = Some(error.map_or(Ok(()), Err));
+        if self.awaited_syncs.contains(&sync) {
+            self.awaited_syncs.retain(|awaited| *awaited != sync);
+            let result = self.sync_result.get_or_insert(Ok(()));
+            if let Some(error) = error {
+                *result = Err(error);
+            }
         }
     }
 
@@ -273,11 +280,13 @@ impl Os {
         self.time
     }
 
-    /// Syncs a file or a folder. The call waits, and gets the result when it is repeated.
-    fn sync(&mut self, file: FileId) -> Outcome {
+    /// Syncs these bytes of a file, or a folder. The call waits, and gets the result when it is repeated.
+    fn sync(&mut self, file: FileId, bytes: Range<u64>) -> Outcome {
         let Some(result) = self.sync_result.take() else {
-            // At the level of modules, this begins exactly one sync.
-            self.awaited_sync = self.files.store.sync(file).pop();
+            self.awaited_syncs = self.files.store.sync_range(file, bytes);
+            if self.files.is_folder(file) {
+                self.folder_sync = self.awaited_syncs.last().copied();
+            }
             return Err(Interrupt::Wait);
         };
         let error = result.err().or(self.files.store.take_error(file));

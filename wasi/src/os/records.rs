@@ -1,4 +1,4 @@
-//! The records of files on the simulated disk, as traces show them.
+//! The records and syncs of files on the simulated disk, as traces show them.
 
 use interregnum_core::StableHash;
 use std::fmt;
@@ -16,5 +16,17 @@ impl fmt::Debug for Record {
         let text =
             if texts.is_empty() { format!("{} bytes", bytes.len()) } else { texts.join("·") };
         write!(f, "Data({} at {offset}B: {text})", self.0.path())
+    }
+}
+
+#[derive(Clone, StableHash)]
+pub(crate) struct Ticket {
+    pub(crate) sync: interregnum_files::Ticket,
+    pub(crate) is_for_folder: bool,
+}
+
+impl fmt::Debug for Ticket {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.sync.fmt(f)
     }
 }
