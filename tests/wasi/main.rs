@@ -193,6 +193,15 @@ fn a_module_has_its_files_but_nothing_of_this_computer_and_may_forward_requests(
 }
 
 #[test]
+fn unread_input_is_kept_or_the_run_is_inconclusive() {
+    for (mode, code, text) in [("backlog", 0, "passed"), ("huge-backlog", 3, "of unread input")] {
+        let other = json!({ "chaos": null, "duration": "10s" });
+        let folder = Folder::new("c").with("echo", json!({ "args": [mode] }), other);
+        folder.expect("run s.json --module node.wasm --seed 1", code, text);
+    }
+}
+
+#[test]
 fn a_failed_sync_may_end_a_module_and_damaged_data_is_noise() {
     let with_faults = |mode: &str, faults: Value| {
         let other = json!({ "chaos": null, "faults": faults, "duration": "4s" });

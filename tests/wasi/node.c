@@ -69,6 +69,23 @@ static void try_the_sandbox(void) {
     assert(sleep(2) == 0 && time(NULL) == before + 2);
 }
 
+// Sends messages of 1 MB to n0, which is this node. Then reads and drops all input, and returns its size in MB.
+static int pile_up_input(int count) {
+    static char message[1000000];
+    const char *start = "{\"src\":\"n0\",\"dest\":\"n0\",\"body\":{}";
+    long total = 0;
+    memset(message, ' ', sizeof message);
+    memcpy(message, start, strlen(start));
+    memcpy(message + sizeof message - 2, "}\n", 2);
+    for (int sent = 0; sent < count; sent++) {
+        assert(write(1, message, sizeof message) == sizeof message);
+        usleep(25000);
+    }
+    sleep(1);
+    while (poll(&(struct pollfd){0, POLLIN}, 1, 0) > 0) total += read(0, message, sizeof message);
+    return total / sizeof message;
+}
+
 static int recurse(volatile int depth) { return depth < 0 ? 0 : recurse(depth + 1) ^ recurse(depth + 2); }
 
 static void misbehave(void) {
@@ -98,6 +115,10 @@ int main(int count, char **arguments) {
         field("\"dest\":", node), field("\"src\":", client), field("\"msg_id\":", id), field("\"echo\":", echo);
         rest[0] = 0;
         if (calls > 1) misbehave();
+        if (calls == 1 && strcmp(node, "\"n0\"") == 0) {
+            if (is("backlog")) assert(pile_up_input(20) == 20);
+            if (is("huge-backlog")) pile_up_input(275);
+        }
         if (is("n1-hangs") && calls > 9 && strcmp(node, "\"n1\"") == 0) continue;
         if (is("forward") && calls > 0 && strcmp(node, "\"n0\"") != 0) {
             strstr(line, "\"dest\":\"n")[9] = '0';

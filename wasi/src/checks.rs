@@ -33,6 +33,7 @@ const MAX_BYTES_IN_FLIGHT: usize = 256 << 20;
 pub(crate) struct Conduct {
     bytes_in_flight: usize,
     step_count: u64,
+    has_lost_input: bool,
 }
 
 impl CheckRule<Node> for Conduct {
@@ -57,6 +58,13 @@ impl CheckRule<Node> for Conduct {
                 Cause::Limit => fail(&LIMITS, process, text),
                 Cause::Garbage => fail(&PROTOCOL, process, text),
             },
+            Event::Fact { process, fact: Fact::InputLost } if !self.has_lost_input => {
+                self.has_lost_input = true;
+                judge.untested(format!(
+                    "{} had more than 256 MiB of unread input, so further input was dropped",
+                    process.node
+                ));
+            }
             Event::Sent { from, message, .. } => {
                 self.bytes_in_flight += message.0.len() + 1_024;
                 if self.bytes_in_flight > MAX_BYTES_IN_FLIGHT {

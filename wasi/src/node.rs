@@ -16,8 +16,8 @@ use std::fmt;
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
-/// The most bytes that wait for a module. Further lines are lost, as with a full buffer of a network.
-const MAX_WAITING_BYTES: usize = 16 << 20;
+/// The most bytes that wait for a module. It bounds the memory of a run.
+const MAX_WAITING_BYTES: usize = 256 << 20;
 /// The number of lines of standard error that a failure quotes.
 const LOG_TAIL: usize = 3;
 /// The beginnings of the line that says why Go or C has ended. A stack trace may follow it.
@@ -41,6 +41,8 @@ pub(crate) struct Config {
 pub(crate) enum Fact {
     Log(Text),
     Stopped(Stop),
+    /// A line is dropped because of [`MAX_WAITING_BYTES`].
+    InputLost,
 }
 
 impl fmt::Debug for Fact {
@@ -50,6 +52,7 @@ impl fmt::Debug for Fact {
             Self::Stopped(Stop(_, text)) => {
                 write!(f, "Stopped({})", text.split(';').next().unwrap_or(text))
             }
+            Self::InputLost => f.write_str("InputLost"),
         }
     }
 }
@@ -139,8 +142,8 @@ impl Machine for Node {
         let wall_ahead = cx.wall().0.saturating_sub_unsigned(now).saturating_add(self.wall_offset);
         self.process.os_mut().begin_step(now, wall_ahead);
         match input {
-            Input::Message { message: Message(line), .. } => self.enqueue(&line, false),
-            Input::Call { id, call } => self.enqueue(&call.line(id, cx.me().node), true),
+            Input::Message { message: Message(line), .. } => self.enqueue(&line, false, cx),
+            Input::Call { id, call } => self.enqueue(&call.line(id, cx.me().node), true, cx),
             Input::Disk { ticket, outcome } => {
                 let error =
                     if let DiskOutcome::Failed(error) = outcome { Some(error) } else { None };
@@ -167,12 +170,12 @@ impl Node {
         self.phase = phase;
     }
 
-    fn enqueue(&mut self, line: &str, is_request: bool) {
+    fn enqueue(&mut self, line: &str, is_request: bool, cx: &mut Context<'_, Self>) {
         let stdin = &mut self.process.os_mut().stdin;
         let line = line.as_bytes().iter().chain(b"\n");
+        let waiting_bytes = stdin.len() + self.early_messages.len() + self.early_requests.len();
         match self.phase {
-            _ if stdin.len() + self.early_messages.len() + self.early_requests.len()
-                > MAX_WAITING_BYTES => {}
+            _ if waiting_bytes > MAX_WAITING_BYTES => cx.fact(Fact::InputLost),
             Phase::Serving => stdin.extend(line),
             _ if is_request => self.early_requests.extend(line),
             _ => self.early_messages.extend(line),
