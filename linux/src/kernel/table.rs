@@ -251,7 +251,7 @@ pub(super) fn treatment(number: Sysno) -> Treatment {
 
         // ---- Opening files ----
         creat => Simulated(files::open::creat),
-        // `O_TMPFILE` fails with `EOPNOTSUPP`, and `O_DIRECT` does not require alignment.
+        // `O_TMPFILE` fails with `EOPNOTSUPP`.
         open => Partial(files::open::open),
         // `openat` has the limits of `open`.
         openat => Partial(files::open::openat),

@@ -35,6 +35,13 @@ fn own_files_are_executed_as_on_linux() {
     same_as_on_linux("files-execute");
 }
 
+/// The results are those of ext4 with sectors of 512 bytes. The folder for tests may be on a file system with other rules.
+#[test]
+fn direct_transfers_must_be_aligned() {
+    let expected = ["[512, 1024, 100, 0, 0]", "[-22, -22, -22, -22, -22, -22, -22, -22]"];
+    assert_eq!(printed_by("files-direct", 0), expected);
+}
+
 #[test]
 fn data_behaves_as_on_linux() {
     for probe in ["files-positions", "files-lengths", "files-syncs", "files-devices"] {

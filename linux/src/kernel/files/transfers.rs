@@ -8,7 +8,7 @@ use crate::kernel::call::{Call, Outcome};
 use crate::kernel::io::ObjectId;
 use crate::kernel::{Kernel, Output};
 use interregnum_core::{Activity, DiskError, FileActivity, FileOperation};
-use interregnum_files::{FileId, MAX_FILE_BYTES, index};
+use interregnum_files::{FileId, MAX_FILE_BYTES, SECTOR_BYTES, index};
 use libc::*;
 use nix::errno::Errno;
 use std::os::unix::fs::FileExt;
@@ -27,6 +27,34 @@ pub(super) fn device_of(node: Node) -> Option<Device> {
 }
 
 impl Kernel {
+    /// Fails if a transfer with `O_DIRECT` is not aligned to sectors; see open(2). Each buffer is an address and a length.
+    fn require_alignment(&self, id: ObjectId, start: u64, buffers: &[[usize; 2]]) -> Outcome<()> {
+        if self.description(id).flags & O_DIRECT == 0 {
+            return Ok(());
+        }
+        for &[address, length] in buffers {
+            let numbers = [start, address as u64, length as u64];
+            if length > 0 && numbers.iter().any(|number| !number.is_multiple_of(SECTOR_BYTES)) {
+                return Err(Errno::EINVAL.into());
+            }
+        }
+        Ok(())
+    }
+
+    /// Like [`Self::require_alignment`]. Linux reports the end of a file before it checks the alignment.
+    pub(in crate::kernel) fn require_aligned_read(
+        &mut self,
+        id: ObjectId,
+        offset: Option<u64>,
+        buffers: &[[usize; 2]],
+    ) -> Outcome<()> {
+        let start = offset.unwrap_or(self.open_file_mut(id).position);
+        match self.require_alignment(id, start, buffers) {
+            Err(error) if self.regular_file(id).is_ok_and(|file| start < file.length) => Err(error),
+            _ => Ok(()),
+        }
+    }
+
     /// Reads at most `room` bytes at the offset, or at the position of the object.
     pub(in crate::kernel) fn read_file(
         &mut self,
@@ -117,11 +145,13 @@ impl Kernel {
     }
 
     /// Writes at the offset, or at the position of the object. `flags` are those of `pwritev2`. It may wait for a sync.
+    /// `buffers` has the addresses and lengths from which the bytes have come.
     pub(in crate::kernel) fn write_file(
         &mut self,
         call: &mut Call,
         id: ObjectId,
         bytes: &[u8],
+        buffers: &[[usize; 2]],
         offset: Option<u64>,
         flags: c_int,
     ) -> Outcome {
@@ -153,6 +183,7 @@ impl Kernel {
         if fitting == 0 {
             return Err(Errno::EFBIG.into());
         }
+        self.require_alignment(id, start, buffers)?;
         let count = self.write_own_file(file, start, &bytes[..fitting])?;
         if offset.is_none() {
             self.open_file_mut(id).position = start + count as u64;

@@ -13,7 +13,7 @@ const MAX_CALL_BYTES: usize = 0x7fff_f000;
 pub(super) struct Buffers {
     memory: Memory,
     /// The address and the length of each part, as in an `iovec`.
-    parts: Vec<[usize; 2]>,
+    pub(super) parts: Vec<[usize; 2]>,
     pub(super) length: usize,
 }
 

@@ -128,7 +128,12 @@ fn copy_between_files(
 ) -> Outcome {
     let bytes =
         kernel.read_file(call, source.id, length.min(MAX_FILE_BYTES), Some(source.offset))?;
-    let count = kernel.write_file(call, target.id, &bytes, Some(target.offset), 0)?;
+    // The buffer of the kernel is aligned, and the end of the source need not be.
+    let buffers = [[0, bytes.len()]];
+    if bytes.len() == length {
+        kernel.require_aligned_read(source.id, Some(source.offset), &buffers)?;
+    }
+    let count = kernel.write_file(call, target.id, &bytes, &buffers, Some(target.offset), 0)?;
     source.advance(kernel, call, count)?;
     target.advance(kernel, call, count)?;
     Ok(count)

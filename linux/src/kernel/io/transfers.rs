@@ -118,6 +118,7 @@ pub(in crate::kernel) fn read(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     }
     let object = kernel.object(id);
     if let Object::File(_) = object {
+        kernel.require_aligned_read(id, offset, &buffers.parts)?;
         let bytes = kernel.read_file(call, id, buffers.length.min(MAX_FILE_BYTES), offset)?;
         buffers.scatter(0, &bytes)?;
         return Ok(bytes.len());
@@ -135,7 +136,7 @@ pub(in crate::kernel) fn write(kernel: &mut Kernel, call: &mut Call) -> Outcome 
     let Transfer { id, ref buffers, offset, flags } = transfer;
     if let Object::File(_) = kernel.object(id) {
         let bytes = buffers.gather(0, MAX_FILE_BYTES)?;
-        let result = kernel.write_file(call, id, &bytes, offset, flags);
+        let result = kernel.write_file(call, id, &bytes, &buffers.parts, offset, flags);
         if let Err(Stop::Wait(..)) = result {
             kernel.hold_object(call, id);
         }

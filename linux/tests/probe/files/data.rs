@@ -1,6 +1,6 @@
 //! Reads, writes, lengths and syncs.
 
-use super::{file_with, opened, print_content, status_of};
+use super::{file_with, opened, print_content, status_of, vectors};
 use libc::*;
 
 pub(super) const PROBES: &[crate::Probe] = &[
@@ -10,6 +10,7 @@ pub(super) const PROBES: &[crate::Probe] = &[
     ("files-devices", devices),
     ("files-sparse", sparse),
     ("files-full", full),
+    ("files-direct", direct),
 ];
 
 fn positions() {
@@ -122,4 +123,32 @@ fn full() {
     call!(SYS_unlink, c"reserved");
     call!(SYS_close, reserved);
     println!("{}", call!(SYS_write, other, &[1_u8; 2000], 2000));
+}
+
+/// Prints the results of the calls that `O_DIRECT` allows, and then of those that it refuses.
+fn direct() {
+    let plain = file_with(c"file", &[1; 1124]);
+    let file = opened(c"file", O_RDWR | O_DIRECT);
+    let mut room = vec![0_u8; 2048];
+    let padding = room.as_ptr().align_offset(512);
+    let buffer = &mut room[padding..][..1024];
+    let allowed = [
+        call!(SYS_pwrite64, file, &*buffer, 512, 512),
+        call!(SYS_pwritev, file, &vectors(buffer), 2, 0),
+        call!(SYS_pread64, file, &mut *buffer, 512, 1024),
+        call!(SYS_pread64, file, &mut *buffer, 512, 1124),
+        call!(SYS_pread64, file, &mut *buffer, 0, 1),
+    ];
+    println!("{allowed:?}");
+    let refused = [
+        call!(SYS_pwrite64, file, &*buffer, 100, 0),
+        call!(SYS_pwrite64, file, &*buffer, 512, 1),
+        call!(SYS_pwrite64, file, &buffer[1..], 512, 0),
+        call!(SYS_pwritev, file, &vectors(&mut buffer[..512]), 2, 0),
+        call!(SYS_write, opened(c"file", O_WRONLY | O_DIRECT | O_APPEND), &*buffer, 512),
+        call!(SYS_pread64, file, &mut *buffer, 100, 1024),
+        call!(SYS_sendfile, file, plain, 0, 100),
+        call!(SYS_sendfile, plain, file, 0, 100),
+    ];
+    println!("{refused:?}");
 }
