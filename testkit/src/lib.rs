@@ -85,6 +85,7 @@
 //! | `date` | the day on which wall clocks begin |
 //! | `system`, `clients` | that description as a system of the simulator |
 //! | `condition`, `state_checks`, `reply_checks` | the checks of the nodes' states, and of their replies |
+//! | `property_time` | the clocks that the closures of properties read |
 //! | `stalls` | the check that clients are served while the faults do not change |
 //! | `programs` | what differs if nodes run real programs |
 //! | `frontend` | the differences between a Rust test and `interregnum --programs` |
@@ -106,6 +107,7 @@ mod frontend;
 mod interrupts;
 mod kinds;
 mod programs;
+mod property_time;
 mod reply_checks;
 mod requests;
 mod resolution;
@@ -122,6 +124,9 @@ pub use faults::WallClocks;
 #[doc(hidden)]
 pub use frontend::{Conventions, Frontend, RustTest};
 pub use programs::{ENDS_AT_START, MAX_REDUCTION_RUNS, ProgramSupport};
+// Only `interregnum-tokio` names this item.
+#[doc(hidden)]
+pub use property_time::PropertyTime;
 pub use resolution::DEFAULT_FAULT_KINDS;
 pub use simulation::{NodeKinds, Simulation, Turn};
 pub use state_checks::Cluster;

@@ -1,6 +1,7 @@
 //! The checks of the nodes' states: invariants, and conditions that must become true after the faults.
 
 use crate::condition::{Condition, Evaluation, describe, evaluate};
+use crate::property_time::PropertyTime;
 use interregnum_core::{LocalTime, Machine, NodeId, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{Check, Evidence, Failure, Property, PropertyCounts, Report, View};
 use interregnum_sim::cluster::CrashedStep;
@@ -31,7 +32,11 @@ impl<'a, M: Machine> Cluster<'a, M> {
     #[must_use]
     pub fn get(self, node: NodeId) -> Option<&'a M> {
         let machine = self.view.machine(ProcessId::main(node))?;
-        self.visible.contains(node).then_some(machine)
+        if !self.visible.contains(node) {
+            return None;
+        }
+        PropertyTime::look_at(self.view, node);
+        Some(machine)
     }
 
     /// Returns each node with its state.
@@ -47,6 +52,7 @@ impl<'a, M: Machine> Cluster<'a, M> {
     #[must_use]
     pub fn crashed(self) -> Option<(NodeId, &'a M)> {
         let node = self.crashed?;
+        PropertyTime::look_at(self.view, node);
         Some((node, self.view.machine(ProcessId::main(node))?))
     }
 
@@ -131,6 +137,7 @@ impl<T: Debug, F> StateInvariant<T, F> {
         F: Fn(&mut T, Cluster<'_, M>) -> C,
     {
         let now = cluster.view.now();
+        let _time = PropertyTime::begin(cluster.view, process.node);
         let Evaluation { applies, violation } =
             evaluate(|| (self.holds)(&mut self.memory, cluster));
         // Nodes that only start, and are idle or down until the faults are over, have not put an invariant to the test. A
@@ -227,6 +234,7 @@ impl<M: Machine, F: Fn(Cluster<'_, M>) -> bool> Eventually<M, F> {
         let is_over = took > bound || is_last;
         let are_up = visible.iter().all(|node| cluster.get(node).is_some());
         if !is_over {
+            let _time = visible.iter().next().and_then(|node| PropertyTime::begin(view, node));
             let holds = AssertUnwindSafe(|| are_up && (self.holds)(cluster));
             match catch_unwind(holds) {
                 Ok(is_true) => self.true_at = is_true.then_some(took),
