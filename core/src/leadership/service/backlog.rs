@@ -11,7 +11,8 @@ use core::mem::{Discriminant, discriminant};
 /// The waiting changes. Renewals and other changes take turns, so that neither can keep the other out of the log.
 #[derive(Clone, Debug, StableHash)]
 pub(super) struct Backlog<N: RoleKey> {
-    /// The changes in the order of their arrival, at most one of each kind for each node, client and role.
+    /// The changes in the order of their arrival, at most one of each kind for each node, client and role. A wish and
+    /// its withdrawal are of one kind, so that the log elects no client whose withdrawal has already arrived.
     changes: VecDeque<Change<N>>,
     is_turn_of_renewals: bool,
 }
@@ -44,10 +45,14 @@ impl<N: RoleKey> Backlog<N> {
 }
 
 /// Returns true if the change that has just arrived is later than the waiting one with the same subject. Changes carry
-/// numbers that say so, except for two moves in the same epoch.
+/// numbers that say so, except for two moves in the same epoch, and for a wish that is withdrawn because its client is gone.
 fn is_later<N: RoleKey>(arrived: &Change<N>, waiting: &Change<N>) -> bool {
     match (arrived, waiting) {
         (Change::Move { epoch, .. }, Change::Move { epoch: waiting, .. }) => epoch >= waiting,
+        (
+            Change::Want { number, .. } | Change::Withdraw { number, .. },
+            Change::Want { number: waiting, .. } | Change::Withdraw { number: waiting, .. },
+        ) => number >= waiting,
         _ => arrived > waiting,
     }
 }
@@ -64,9 +69,10 @@ fn subject<N: RoleKey>(
         Change::Open { node, .. } | Change::Renew { node, .. } | Change::Expire { node, .. } => {
             (Some(ProcessId::main(node)), None)
         }
-        Change::Want { client, role, .. } | Change::Withdraw { client, role, .. } => {
-            (Some(client), Some(role))
+        Change::Want { client, role, number, .. } => {
+            return subject(&Change::Withdraw { client, role, number });
         }
+        Change::Withdraw { client, role, .. } => (Some(client), Some(role)),
         Change::Leave { role, .. } | Change::Move { role, .. } | Change::Delete { role, .. } => {
             (None, Some(role))
         }
@@ -77,8 +83,24 @@ fn subject<N: RoleKey>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::NodeId;
-    use crate::leadership::{Epoch, RoleId};
+    use crate::leadership::{Epoch, Priority, RoleId, WishNumber};
+    use crate::{Life, NodeId};
+
+    #[test]
+    fn only_the_latest_wish_of_a_client_waits() {
+        let client = ProcessId::main(NodeId(0));
+        let role = RoleId(0);
+        let number = |nth| WishNumber { life: Life(1), nth };
+        let want = |nth| Change::Want { client, role, number: number(nth), priority: Priority(0) };
+        let withdrawal = Change::Withdraw { client, role, number: number(2) };
+        let mut backlog = Backlog::new();
+        for change in [want(1), withdrawal, want(1)] {
+            backlog.push(change);
+        }
+        assert_eq!(backlog.changes, [withdrawal]);
+        backlog.push(want(3));
+        assert_eq!(backlog.changes, [want(3)]);
+    }
 
     #[test]
     fn the_newest_move_of_the_latest_epoch_waits() {
