@@ -12,6 +12,7 @@ use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::Client;
 use interregnum_sim::scenario::{Ratio, Scenario};
 use interregnum_sim::system::{ClientContext, Workload};
+use std::collections::BTreeMap;
 use std::num::NonZeroU64;
 
 use crate::process::Process;
@@ -28,9 +29,10 @@ pub(super) struct UsersAndWatchers {
     nodes: u8,
     answer_timeout: Span,
     session: Span,
-    /// The beginning of the calm phase, until a user is served in it. Two sessions later, users no longer give up
-    /// waiting: the service owes no leader to users that always give up sooner than its bound.
-    unserved_since: Option<TrueTime>,
+    /// The beginning of the calm phase.
+    calm_since: Option<TrueTime>,
+    /// The last time in the calm phase at which a user heard that its process leads each role.
+    led_at: BTreeMap<RoleId, TrueTime>,
     users: Vec<User>,
     /// The watchers. Their client numbers follow those of the users.
     watchers: Vec<Watcher>,
@@ -85,7 +87,8 @@ impl UsersAndWatchers {
             nodes: scenario.cluster.nodes,
             answer_timeout: settings.answer_timeout(scenario),
             session: service.session_terms(scenario).session,
-            unserved_since: None,
+            calm_since: None,
+            led_at: BTreeMap::new(),
             users,
             watchers,
         }
@@ -133,9 +136,11 @@ impl UsersAndWatchers {
             None => Call::Want { role, priority },
             Some(period) => Call::WantFor { role, priority, period },
         };
+        // No service can elect a willing leader among users that give up faster than its log decides. So in the calm
+        // phase, users keep waiting for a role that has had no leader for two sessions.
+        let leaderless_since = self.led_at.get(&role).copied().or(self.calm_since);
         let may_give_up = has_timed_out
-            && self
-                .unserved_since
+            && leaderless_since
                 .is_none_or(|since| clients.now().since(since) < self.session.times(2));
         let call = if (user.is_leading || may_give_up) && clients.rng().chance(self.settings.leaves)
         {
@@ -200,7 +205,7 @@ impl Workload<Process> for UsersAndWatchers {
     }
 
     fn on_calm(&mut self, clients: &mut ClientContext<'_, Process>) {
-        self.unserved_since = Some(clients.now());
+        self.calm_since = Some(clients.now());
     }
 
     fn on_wake(&mut self, caller: Client, clients: &mut ClientContext<'_, Process>) {
@@ -233,9 +238,9 @@ impl Workload<Process> for UsersAndWatchers {
             reply,
             Reply::Elected { .. } | Reply::Acted { accepted: true, .. } | Reply::PassedOn
         );
-        // An earlier answer may belong to a call from before the calm phase.
-        self.unserved_since
-            .take_if(|since| user.is_leading && clients.now().since(*since) > self.answer_timeout);
+        if user.is_leading && self.calm_since.is_some() {
+            self.led_at.insert(user.role, clients.now());
+        }
         if *reply == Reply::Left {
             self.choose_role(caller, clients);
         }

@@ -93,6 +93,18 @@ fn no_answer_is_due_without_users_or_to_users_that_give_up() {
 }
 
 #[test]
+#[ignore = "is slow, so it runs every night"]
+fn every_role_gets_a_leader_although_the_log_is_slower_than_its_users() {
+    let fields = json!({
+        "settings": { "log": { "window": 1 } },
+        "workload": { "users": 6, "roles": 9 },
+        "disks": { "sync": constant("1s") },
+        "duration": "30s",
+    });
+    assert_holds(&fields, 0..3);
+}
+
+#[test]
 fn a_window_that_cannot_renew_all_sessions_is_warned_of() {
     let warnings = |nodes: u8| {
         let fields = json!({
