@@ -11,7 +11,7 @@ use super::verdict::{CLIENTS, CLIENTS_NEVER_SERVED, may_exceed_claims};
 use super::view::RunView;
 use crate::check::planted_bugs::DEVIATIONS;
 use crate::check::{Check, Failure, PropertyCounts, finding};
-use crate::check::{Finding, Highlight, Property, PropertyKind};
+use crate::check::{Finding, Highlight, Property, PropertyKind, Remark};
 use crate::cluster::clock::TrueTime;
 use crate::run::outcome::{Caveat, Observed, Outcome, PropertyOutcome, Violation};
 use crate::run::traced::TracedFault;
