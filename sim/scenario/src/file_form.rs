@@ -1,10 +1,10 @@
 //! A scenario as a file has it, and the conversion from and to [`Scenario`].
 //!
-//! In a file, `chaos.kinds` may list a [`NamedKind`]. `Scenario`, `Chaos` and `ChaosKind` are released, and have no room for
-//! one. So a `Scenario` keeps such a list under a reserved key of `workload`. Only this module knows the key, and neither
-//! files nor hashes contain it.
+//! A file can say more than the released types have room for: `chaos.kinds` may list a [`NamedKind`], and a field may be given
+//! with its default value. A `Scenario` keeps these facts under reserved keys of `workload`. Only this module knows the keys,
+//! and no file contains them.
 
-use crate::scenario::{default_max_events, is_default_max_events};
+use crate::scenario::{default_max_events, deserialize_node_count, is_default_max_events};
 use crate::search::{ExploreSettings, SearchStep};
 use crate::{
     AnyKind, CalmPhase, Chaos, ChaosKind, ChaosLimits, ChaosSettings, Clocks, Cluster, Disks,
@@ -12,8 +12,12 @@ use crate::{
 };
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use serde_json::{Map, Value, json};
+use std::collections::BTreeMap;
 
 const KINDS_KEY: &str = "$chaos.kinds";
+const NODES_KEY: &str = "$cluster.nodes";
+const RATE_KEY: &str = "$clocks.rate_ppm";
+const RESERVED_KEYS: &[&str] = &[KINDS_KEY, NODES_KEY, RATE_KEY];
 
 /// The fields of [`Scenario`], which documents them and gives their schema. `F` is the form of the faults.
 #[derive(Serialize, Deserialize)]
@@ -31,7 +35,7 @@ pub(crate) struct ScenarioInFile<F> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     seed: Option<Seed>,
     #[serde(default)]
-    cluster: Cluster,
+    cluster: ClusterInFile,
     #[serde(default, skip_serializing_if = "Map::is_empty")]
     settings: Map<String, Value>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -43,7 +47,7 @@ pub(crate) struct ScenarioInFile<F> {
     #[serde(default)]
     disks: Disks,
     #[serde(default)]
-    clocks: Clocks,
+    clocks: ClocksInFile,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     duration: Option<Duration>,
     #[serde(default = "Vec::new", skip_serializing_if = "Vec::is_empty")]
@@ -62,6 +66,30 @@ pub(crate) struct ScenarioInFile<F> {
     expect: Expectation,
     #[serde(default = "default_max_events", skip_serializing_if = "is_default_max_events")]
     max_events: u64,
+}
+
+/// The fields of [`Cluster`].
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default, expecting = "struct Cluster")]
+struct ClusterInFile {
+    #[serde(deserialize_with = "given_node_count", skip_serializing_if = "Option::is_none")]
+    nodes: Option<u8>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    groups: BTreeMap<String, Vec<u8>>,
+}
+
+fn given_node_count<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u8>, D::Error> {
+    deserialize_node_count(deserializer).map(Some)
+}
+
+/// The fields of [`Clocks`].
+#[derive(Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default, expecting = "struct Clocks")]
+struct ClocksInFile {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rate_ppm: Option<u32>,
+    #[serde(skip_serializing_if = "crate::is_default")]
+    wall_offset: Duration,
 }
 
 /// The fields of [`Chaos`].
@@ -116,8 +144,46 @@ impl Scenario {
     #[must_use]
     pub fn workload_in_file(&self) -> Map<String, Value> {
         let mut workload = self.workload.clone();
-        workload.remove(KINDS_KEY);
+        workload.retain(|key, _| !RESERVED_KEYS.contains(&key.as_str()));
         workload
+    }
+
+    /// Returns true if each seed may choose the number of nodes.
+    #[must_use]
+    pub fn draws_node_count(&self) -> bool {
+        self.draws(NODES_KEY)
+    }
+
+    /// Returns true if each seed may choose `clocks.rate_ppm`.
+    #[must_use]
+    pub fn draws_clock_rate(&self) -> bool {
+        self.draws(RATE_KEY)
+    }
+
+    fn draws(&self, key: &'static str) -> bool {
+        self.drawable_fields().contains(&key) && !self.workload.contains_key(key)
+    }
+
+    /// Returns the keys of the fields that have their default values only because the file says so.
+    pub(crate) fn given_defaults(&self) -> Vec<&'static str> {
+        let mut keys = self.drawable_fields();
+        keys.retain(|key| self.workload.contains_key(*key));
+        keys
+    }
+
+    /// Returns the keys of the fields that each seed chooses unless the file gives them.
+    fn drawable_fields(&self) -> Vec<&'static str> {
+        let mut keys = Vec::new();
+        if self.chaos.as_ref().is_some_and(|chaos| chaos.settings == ChaosSettings::Drawn) {
+            // Listed faults were written for the default cluster.
+            if self.cluster.is_default() && self.fault_count() == 0 {
+                keys.push(NODES_KEY);
+            }
+            if self.clocks.rate_ppm == 0 {
+                keys.push(RATE_KEY);
+            }
+        }
+        keys
     }
 }
 
@@ -129,6 +195,9 @@ impl<F: From<Fault>> From<Scenario> for ScenarioInFile<F> {
     fn from(scenario: Scenario) -> Self {
         let workload = scenario.workload_in_file();
         let kinds = scenario.random_kinds();
+        let nodes = if scenario.draws_node_count() { None } else { Some(scenario.cluster.nodes) };
+        let rate_ppm =
+            if scenario.draws_clock_rate() { None } else { Some(scenario.clocks.rate_ppm) };
         let chaos = scenario.chaos.map(|Chaos { lasts, limits, settings, .. }| ChaosInFile {
             lasts,
             limits,
@@ -143,13 +212,13 @@ impl<F: From<Fault>> From<Scenario> for ScenarioInFile<F> {
             system: scenario.system,
             mutant: scenario.mutant,
             seed: scenario.seed,
-            cluster: scenario.cluster,
+            cluster: ClusterInFile { nodes, groups: scenario.cluster.groups },
             settings: scenario.settings,
             node_settings: scenario.node_settings,
             workload,
             network: scenario.network,
             disks: scenario.disks,
-            clocks: scenario.clocks,
+            clocks: ClocksInFile { rate_ppm, wall_offset: scenario.clocks.wall_offset },
             duration: scenario.duration,
             faults: scenario.faults.into_iter().map(F::from).collect(),
             chaos,
@@ -165,6 +234,8 @@ impl<F: From<Fault>> From<Scenario> for ScenarioInFile<F> {
 
 impl From<ScenarioInFile<Fault>> for Scenario {
     fn from(file: ScenarioInFile<Fault>) -> Self {
+        let ClusterInFile { nodes, groups } = file.cluster;
+        let ClocksInFile { rate_ppm, wall_offset } = file.clocks;
         let mut scenario = Self {
             schema: file.schema,
             version: file.version,
@@ -173,13 +244,13 @@ impl From<ScenarioInFile<Fault>> for Scenario {
             system: file.system,
             mutant: file.mutant,
             seed: file.seed,
-            cluster: file.cluster,
+            cluster: Cluster { nodes: nodes.unwrap_or(Cluster::default().nodes), groups },
             settings: file.settings,
             node_settings: file.node_settings,
             workload: file.workload,
             network: file.network,
             disks: file.disks,
-            clocks: file.clocks,
+            clocks: Clocks { rate_ppm: rate_ppm.unwrap_or(0), wall_offset },
             duration: file.duration,
             faults: file.faults,
             chaos: None,
@@ -194,6 +265,11 @@ impl From<ScenarioInFile<Fault>> for Scenario {
             scenario.chaos = Some(Chaos { lasts, limits, settings, kinds: None });
             if let Some(kinds) = kinds {
                 scenario.set_random_kinds(&kinds);
+            }
+        }
+        for (key, is_given) in [(NODES_KEY, nodes.is_some()), (RATE_KEY, rate_ppm.is_some())] {
+            if is_given && scenario.draws(key) {
+                scenario.workload.insert(key.to_owned(), Value::Bool(true));
             }
         }
         scenario
@@ -211,8 +287,8 @@ impl Serialize for Scenario {
 impl<'de> Deserialize<'de> for Scenario {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let file = ScenarioInFile::<Fault>::deserialize(deserializer)?;
-        if file.workload.contains_key(KINDS_KEY) {
-            return Err(de::Error::custom(format!("`workload` has no field `{KINDS_KEY}`")));
+        if let Some(key) = RESERVED_KEYS.iter().find(|key| file.workload.contains_key(**key)) {
+            return Err(de::Error::custom(format!("`workload` has no field `{key}`")));
         }
         Ok(file.into())
     }
@@ -267,5 +343,19 @@ mod tests {
         assert_eq!(scenario.random_kinds(), Some(vec![AnyKind::Pause]));
         scenario.chaos = None;
         assert_eq!(scenario_hash(&scenario), scenario_hash(&with("chaos", Value::Null)));
+    }
+
+    #[test]
+    fn a_given_default_is_not_drawn_and_is_written_back() {
+        let open = with("chaos", json!({ "for": "1s", "settings": "drawn" }));
+        let mut file = json!(open);
+        file["cluster"]["nodes"] = json!(5);
+        file["clocks"]["rate_ppm"] = json!(0);
+        let given = Scenario::from_json(file).unwrap();
+        assert_ne!(scenario_hash(&open), scenario_hash(&given));
+        for (scenario, is_drawn) in [(open, true), (given, false)] {
+            let written: Scenario = serde_json::from_str(&to_formatted_json(&scenario)).unwrap();
+            assert_eq!([written.draws_node_count(), written.draws_clock_rate()], [is_drawn; 2]);
+        }
     }
 }

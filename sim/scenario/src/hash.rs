@@ -22,6 +22,11 @@ pub fn scenario_hash(scenario: &Scenario) -> Fingerprint {
         for name in ["title", "why", "expect", "explore", "seed", "$schema"] {
             fields.remove(name);
         }
+        fields.insert("cluster".to_owned(), json!(scenario.cluster));
+        fields.insert("clocks".to_owned(), json!(scenario.clocks));
+        for key in scenario.given_defaults() {
+            fields.insert(key.to_owned(), Value::Bool(true));
+        }
         if is_ended_by_expectation(scenario) {
             let expect = &scenario.expect;
             fields.insert("expect".to_owned(), json!([expect.observed, expect.invariant]));

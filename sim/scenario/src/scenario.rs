@@ -128,7 +128,9 @@ pub struct Cluster {
 }
 
 /// Reads a number of nodes. Every number above 128 gives the same message, even if it does not fit into a `u8`.
-fn deserialize_node_count<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u8, D::Error> {
+pub(crate) fn deserialize_node_count<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<u8, D::Error> {
     struct NodeCountVisitor;
     impl Visitor<'_> for NodeCountVisitor {
         type Value = u8;

@@ -55,11 +55,10 @@ impl RandomSettings {
     pub fn nodes(&mut self, candidates: &[u8]) -> u8 {
         let chosen_count = self.rng.choose(candidates);
         let spares = self.scenario.members().spares;
-        let has_faults = self.scenario.fault_count() > 0;
+        let is_open = self.scenario.draws_node_count();
         let cluster = &mut self.scenario.cluster;
         if let Some(&node_count) = chosen_count
-            && cluster.is_default()
-            && !has_faults
+            && is_open
         {
             let node_count = node_count.saturating_add(spares);
             cluster.nodes = node_count;
@@ -76,10 +75,9 @@ impl RandomSettings {
     /// Returns the bound in effect.
     pub fn clock_rate(&mut self, candidates: &[u32]) -> u32 {
         let chosen_bound = self.rng.choose(candidates);
+        let is_open = self.scenario.draws_clock_rate();
         let bound = &mut self.scenario.clocks.rate_ppm;
-        if *bound == 0
-            && let Some(&chosen_bound) = chosen_bound
-        {
+        if is_open && let Some(&chosen_bound) = chosen_bound {
             *bound = chosen_bound;
             self.chosen.push(("clocks.rate_ppm".to_owned(), chosen_bound.to_string()));
         }

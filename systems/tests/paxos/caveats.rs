@@ -157,3 +157,14 @@ fn how_long_clients_may_wait_can_be_bounded() {
     scenario["mutant"] = Value::Null;
     assert_eq!(judged(&scenario, 1).1.verdict, Verdict::Passed);
 }
+
+#[test]
+fn drawn_settings_keep_the_defaults_that_a_file_gives() {
+    let mut given = scenario(&json!([]));
+    given["clocks"] = json!({ "rate_ppm": 0 });
+    given["chaos"] = json!({ "for": "1s", "settings": "drawn" });
+    given["max_events"] = json!(1);
+    let names = Vec::from_iter(run(&given, 1).drawn.into_iter().map(|(name, _)| name)).join(" ");
+    assert!(names.contains("settings."), "{names}");
+    assert!(!names.contains("cluster.nodes") && !names.contains("clocks.rate_ppm"), "{names}");
+}

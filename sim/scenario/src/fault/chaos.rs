@@ -33,7 +33,7 @@ pub enum ChaosSettings {
     #[default]
     Fixed,
     /// The seed, for everything that the file leaves open: each field of `settings` and `workload`, and also `cluster`
-    /// and the rate of the clocks if they have their defaults. In up to a quarter of the seeds, no fault begins or ends for
+    /// and the rate of the clocks. In up to a quarter of the seeds, no fault begins or ends for
     /// a while, so that liveness is judged under lasting faults. The longer this period must be in relation to `for`, the
     /// fewer seeds have it.
     Drawn,
