@@ -15,9 +15,10 @@ use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
 const KINDS_KEY: &str = "$chaos.kinds";
+const EXACT_KEY: &str = "$chaos.exact";
 const NODES_KEY: &str = "$cluster.nodes";
 const RATE_KEY: &str = "$clocks.rate_ppm";
-const RESERVED_KEYS: &[&str] = &[KINDS_KEY, NODES_KEY, RATE_KEY];
+const RESERVED_KEYS: &[&str] = &[KINDS_KEY, EXACT_KEY, NODES_KEY, RATE_KEY];
 
 /// The fields of [`Scenario`], which documents them and gives their schema. `F` is the form of the faults.
 #[derive(Serialize, Deserialize)]
@@ -104,6 +105,8 @@ struct ChaosInFile {
     settings: ChaosSettings,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     kinds: Option<Vec<AnyKind>>,
+    #[serde(default, skip_serializing_if = "crate::is_default")]
+    exact: bool,
 }
 
 impl Scenario {
@@ -137,6 +140,17 @@ impl Scenario {
         } else {
             self.workload.remove(KINDS_KEY);
         }
+    }
+
+    /// Returns `chaos.exact`. If it is true, no named kind is added to `chaos.kinds` by default.
+    #[must_use]
+    pub fn has_exact_kinds(&self) -> bool {
+        self.chaos.is_some() && self.workload.contains_key(EXACT_KEY)
+    }
+
+    /// Sets `chaos.exact` to true.
+    pub fn make_kinds_exact(&mut self) {
+        self.workload.insert(EXACT_KEY.to_owned(), Value::Bool(true));
     }
 
     /// Returns `workload` as a file has it. Decode this map, because the field itself also holds the named kinds of
@@ -195,6 +209,7 @@ impl<F: From<Fault>> From<Scenario> for ScenarioInFile<F> {
     fn from(scenario: Scenario) -> Self {
         let workload = scenario.workload_in_file();
         let kinds = scenario.random_kinds();
+        let exact = scenario.has_exact_kinds();
         let nodes = if scenario.draws_node_count() { None } else { Some(scenario.cluster.nodes) };
         let rate_ppm =
             if scenario.draws_clock_rate() { None } else { Some(scenario.clocks.rate_ppm) };
@@ -203,6 +218,7 @@ impl<F: From<Fault>> From<Scenario> for ScenarioInFile<F> {
             limits,
             settings,
             kinds,
+            exact,
         });
         Self {
             schema: scenario.schema,
@@ -261,7 +277,10 @@ impl From<ScenarioInFile<Fault>> for Scenario {
             expect: file.expect,
             max_events: file.max_events,
         };
-        if let Some(ChaosInFile { lasts, limits, settings, kinds }) = file.chaos {
+        if let Some(ChaosInFile { lasts, limits, settings, kinds, exact }) = file.chaos {
+            if exact {
+                scenario.make_kinds_exact();
+            }
             scenario.chaos = Some(Chaos { lasts, limits, settings, kinds: None });
             if let Some(kinds) = kinds {
                 scenario.set_random_kinds(&kinds);
@@ -357,5 +376,11 @@ mod tests {
             let written: Scenario = serde_json::from_str(&to_formatted_json(&scenario)).unwrap();
             assert_eq!([written.draws_node_count(), written.draws_clock_rate()], [is_drawn; 2]);
         }
+    }
+
+    #[test]
+    fn exact_kinds_are_written_back() {
+        let exact = with("chaos", json!({ "for": "1s", "kinds": ["crash"], "exact": true }));
+        assert!(Scenario::from_json(json!(exact)).unwrap().has_exact_kinds());
     }
 }

@@ -16,6 +16,11 @@ pub fn scenario_schema(registry: &Registry) -> Value {
     }
     let kinds: Vec<_> = Fault::KINDS.iter().map(|kind| json!({ "required": [kind] })).collect();
     root["$defs"]["Fault"]["oneOf"] = Value::Array(kinds);
+    root["$defs"]["Chaos"]["properties"]["exact"] = json!({
+        "type": "boolean",
+        "default": false,
+        "description": "If true, faults of sockets, the store and replies occur only if `kinds` lists them.",
+    });
     root["$defs"]["Partition"]["oneOf"] = json!([
         { "required": ["groups"] }, { "required": ["isolate"] }, { "required": ["from", "to"] },
         { "required": ["shape"] },

@@ -105,6 +105,9 @@ impl<'s> Steps<'s> {
         if let Some(kinds) = kinds {
             scenario.set_random_kinds(&kinds);
         }
+        if self.original.has_exact_kinds() {
+            scenario.make_kinds_exact();
+        }
         scenario.expect = Expectation::default();
         if self.below(2) > 0 {
             self.change_workload(&mut scenario);

@@ -38,10 +38,10 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) has_store: bool,
     /// The classes of the faults of the store and of other services.
     pub(super) service_faults: Vec<&'static str>,
-    /// The named kinds that `chaos.kinds` lists. If it lists none, those that the system asks for apart from a carrier.
+    /// The named kinds that `chaos.kinds` lists, and those that the system asks for apart from a carrier.
     pub(super) requested_kinds: Vec<NamedKind>,
-    /// True if `chaos.kinds` lists named kinds. No other named kind is drawn then.
-    pub(super) lists_named_kinds: bool,
+    /// True if only the requested named kinds are drawn, and none together with its carrier.
+    pub(super) has_exact_kinds: bool,
     /// The nodes that run real programs, without those of clients.
     pub(super) program_nodes: NodeSet,
     /// The names of the processes of a node. Empty if a node runs only one.
@@ -88,10 +88,18 @@ impl<'s> ClusterInfo<'s> {
         if has_requested_faults && chaos.kinds.is_none() && !is_allowed(&ChaosKind::Loss) {
             default_kinds.extend(service_faults.iter().copied().filter_map(NamedKind::of_name));
         }
-        let mut listed_kinds = scenario.named_random_kinds();
-        listed_kinds.sort_unstable();
-        listed_kinds.dedup();
-        let lists_named_kinds = !listed_kinds.is_empty();
+        let mut requested_kinds = scenario.named_random_kinds();
+        let has_exact_kinds = scenario.has_exact_kinds() || !requested_kinds.is_empty();
+        requested_kinds.sort_unstable();
+        requested_kinds.dedup();
+        for kind in default_kinds {
+            // The test has asked for each of the other kinds.
+            let is_implied = kind == NamedKind::TcpReset && system.has_real_programs();
+            let is_excluded = is_implied && has_exact_kinds;
+            if !is_excluded && !requested_kinds.contains(&kind) {
+                requested_kinds.push(kind);
+            }
+        }
         let is_of_messages = |it: &&str| {
             *it != MessageFilter::OLD_REPLIES
                 && !service_faults.contains(it)
@@ -119,8 +127,8 @@ impl<'s> ClusterInfo<'s> {
             message_classes: classes.iter().copied().filter(is_of_messages).collect(),
             has_store: kinds.iter().any(|kind| kind.is_store),
             service_faults,
-            requested_kinds: if lists_named_kinds { listed_kinds } else { default_kinds },
-            lists_named_kinds,
+            requested_kinds,
+            has_exact_kinds,
             program_nodes: system.program_nodes().difference(clients),
             has_old_replies: classes.contains(&MessageFilter::OLD_REPLIES),
             parts: Some(system.parts()).filter(|parts| parts.len() > 1).unwrap_or_default(),
@@ -155,7 +163,7 @@ impl<'s> ClusterInfo<'s> {
     }
 
     pub(super) fn allows_named(&self, kind: NamedKind) -> bool {
-        if kind.belongs_to_carrier() && !self.lists_named_kinds && self.allows(kind.carrier()) {
+        if kind.belongs_to_carrier() && !self.has_exact_kinds && self.allows(kind.carrier()) {
             return true;
         }
         self.requested_kinds.contains(&kind)

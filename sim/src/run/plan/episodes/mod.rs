@@ -195,7 +195,7 @@ mod tests {
             has_store: false,
             service_faults: Vec::new(),
             requested_kinds: Vec::new(),
-            lists_named_kinds: false,
+            has_exact_kinds: false,
             program_nodes: NodeSet::EMPTY,
             parts: &["main", "proxy"],
             seams: vec!["send", "reply"],
