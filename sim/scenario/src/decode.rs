@@ -251,13 +251,15 @@ impl<'de> de::Deserializer<'de> for ValueDeserializer<'_> {
 
     fn deserialize_enum<V: Visitor<'de>>(
         self,
-        _: &'static str,
+        name: &'static str,
         variants: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, DecodeError> {
         let offset = self.value.start();
         match self.value {
-            Value::StringLit(text) => visitor.visit_enum((&*text.value).into_deserializer()),
+            Value::StringLit(text) => {
+                visitor.visit_enum(usual_spelling(name, variants, &text.value).into_deserializer())
+            }
             Value::Object(object) => {
                 visitor.visit_enum(MapAccessDeserializer::new(self.object_fields(object)))
             }
@@ -273,6 +275,15 @@ impl<'de> de::Deserializer<'de> for ValueDeserializer<'_> {
         bool i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 f32 f64 char str string bytes byte_buf unit
         unit_struct seq tuple tuple_struct map identifier ignored_any
     }
+}
+
+/// Lets lists of kinds spell a kind as `faults` does. Aliases would appear a second time in each hint.
+fn usual_spelling<'t>(type_name: &str, variants: &[&'t str], text: &'t str) -> &'t str {
+    if !["ChaosKind", "AnyKind"].contains(&type_name) {
+        return text;
+    }
+    let with_hyphens = text.replace('_', "-");
+    variants.iter().copied().find(|variant| *variant == with_hyphens).unwrap_or(text)
 }
 
 /// Describes an object in an error message. An object with few fields is described by their names.

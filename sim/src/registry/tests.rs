@@ -70,6 +70,12 @@ fn the_hash_does_not_depend_on_the_formatting() {
 }
 
 #[test]
+fn a_list_of_kinds_may_spell_them_as_faults_do() {
+    let hyphens = VALID.replace(r#""calm""#, r#""beyond": ["power-loss"], "calm""#);
+    assert_eq!(load(&hyphens.replace("power-loss", "power_loss")).hash, load(&hyphens).hash);
+}
+
+#[test]
 fn wrong_fields() {
     assert_mistakes(&[
         (
