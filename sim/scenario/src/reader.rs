@@ -118,9 +118,17 @@ impl<'t> ScenarioReader<'t> {
         }
     }
 
-    /// Checks name the fields of a fault's carrier. If the file gives that fault by its name, returns the path there.
-    fn path_in_named_fault(&self, path: &str) -> Option<String> {
+    /// Checks name the fields of a `Fault`. If the file has such a field in another place, returns the path there.
+    fn path_in_file(&self, path: &str) -> Option<String> {
         let (index, within_fault) = path.strip_prefix("faults[")?.split_once("].")?;
+        for (object, field) in [("when", "reached_by"), ("slow", "per_message")] {
+            let nested = format!("faults[{index}].{object}.{field}");
+            if let Some(rest) = within_fault.strip_prefix(field)
+                && !self.lacks(&nested)
+            {
+                return Some(nested + rest);
+            }
+        }
         for kind in NamedKind::ALL {
             let Some(rest) = within_fault.strip_prefix(kind.carrier().field()) else { continue };
             let named = format!("faults[{index}].{}", kind.field());
@@ -134,7 +142,7 @@ impl<'t> ScenarioReader<'t> {
 
     /// Adds a mistake by its path, unless a mistake at the same place is already known.
     pub fn add(&mut self, mut mistake: Mistake) {
-        if let Some(path) = self.path_in_named_fault(&mistake.path) {
+        if let Some(path) = self.path_in_file(&mistake.path) {
             mistake.path = path;
         }
         let lookup = self.document.look_up(&mistake.path, &self.corrections.skipped);

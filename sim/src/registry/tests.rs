@@ -76,6 +76,22 @@ fn a_list_of_kinds_may_spell_them_as_faults_do() {
 }
 
 #[test]
+fn a_field_may_stand_inside_the_object_that_it_modifies() {
+    let inside = r#"{ "at": "4s", "when": { "seam": "sync", "reached_by": "majority" },
+        "slow": { "target": "all", "times": 2, "per_message": "1ms" } }"#;
+    let beside = r#"{ "at": "4s", "when": { "seam": "sync" }, "reached_by": "majority",
+        "slow": { "target": "all", "times": 2 }, "per_message": "1ms" }"#;
+    let inside = VALID.replace(FIRST_FAULT, inside);
+    let beside = load(&VALID.replace(FIRST_FAULT, beside));
+    assert_eq!(load(&inside).hash, beside.hash);
+    assert_eq!(load(&to_formatted_json(&beside.scenario)).hash, beside.hash);
+    let wrong = mistakes(&inside.replace("majority", "most"));
+    assert!(wrong[0].contains("faults[0].when.reached_by: unknown target"), "{wrong:?}");
+    let twice = mistakes(&inside.replace(r#""slow""#, r#""per_message": "2ms", "slow""#));
+    assert!(twice[0].contains("both inside `slow` and beside it"), "{twice:?}");
+}
+
+#[test]
 fn wrong_fields() {
     assert_mistakes(&[
         (

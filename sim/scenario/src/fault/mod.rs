@@ -10,6 +10,7 @@
 //! | `files` | faults that concern some files of a real program |
 //! | `socket` | reset connections, new addresses and missing descriptors |
 //! | `named`, `named_fields` | the kinds that have no field in `Fault`, and their fields in files |
+//! | `nested_fields` | the fields that files have inside `when` and `slow` |
 //! | `seam` | faults that wait for an event instead of a fixed time |
 //! | `chaos` | random faults |
 //! | `kinds` | the questions that every kind must answer |
@@ -27,6 +28,7 @@ mod files;
 mod kinds;
 mod named;
 mod named_fields;
+mod nested_fields;
 mod network;
 mod partition;
 mod process;
@@ -51,6 +53,7 @@ pub use socket::SocketFault;
 
 use super::{Duration, Target};
 use named_fields::{AffectedLinks, AffectedNodes, LinkShare, NodeShare};
+use nested_fields::{SlowInFile, WhenInFile};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -144,6 +147,7 @@ pub(crate) fn describe_several_kinds(fields: &[&str]) -> String {
 macro_rules! fault_struct {
     (
         $(#[$attribute:meta])* $visibility:vis struct $Name:ident {
+            when: $When:ty,
             $($(#[doc = $doc:literal])+ $field_visibility:vis $field:ident: $Type:ty,)*
         }
     ) => {
@@ -159,13 +163,11 @@ macro_rules! fault_struct {
             /// An event to wait for. From `at` on, the fault waits until a process reaches this seam and then begins. A
             /// fault of processes hits the process that reached the seam, if it is one of its targets.
             #[serde(default, skip_serializing_if = "Option::is_none")]
-            pub when: Option<SeamTrigger>,
-            /// The processes of which one must reach the seam of `when`. The fault then hits its own targets, whichever
-            /// process that was.
+            pub when: Option<$When>,
+            /// The same as `when.reached_by` in a file: the processes of which one must reach the seam.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub reached_by: Option<Target>,
-            /// Only with `slow`: the nodes also need this time for each message and call, one after the other. So the
-            /// more clients call them, the slower they are.
+            /// The same as `slow.per_message` in a file: the time that slow nodes need for each message and call.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub per_message: Option<Duration>,
             /// The number of this fault's random generator. Files with faults that a seed has chosen contain it. The
@@ -186,9 +188,19 @@ macro_rules! fault_struct {
     };
 }
 
+/// The type of a kind's fields in a file. It is the second type, if there is one.
+macro_rules! in_file {
+    ($Type:ty) => {
+        $Type
+    };
+    ($Type:ty, $InFile:ty) => {
+        $InFile
+    };
+}
+
 macro_rules! kinds {
     (
-        basic { $($(#[doc = $doc:literal])+ $field:ident $name:literal $Kind:ident($Type:ty),)* }
+        basic { $($(#[doc = $doc:literal])+ $field:ident $name:literal $Kind:ident($Type:ty $(, $InFile:ty)?),)* }
         named {$(
             $(#[doc = $named_doc:literal])+
             $named_field:ident $named_name:literal $Named:ident($NamedType:ty) in $Family:ident,
@@ -198,6 +210,7 @@ macro_rules! kinds {
             #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
             #[serde(try_from = "FaultInFile")]
             pub struct Fault {
+                when: SeamTrigger,
                 $($(#[doc = $doc])+ pub $field: $Type,)*
             }
         }
@@ -206,7 +219,8 @@ macro_rules! kinds {
             #[derive(Serialize, Deserialize, JsonSchema)]
             #[serde(deny_unknown_fields, expecting = "struct Fault")]
             pub(crate) struct FaultInFile {
-                $($(#[doc = $doc])+ $field: $Type,)*
+                when: WhenInFile,
+                $($(#[doc = $doc])+ $field: in_file!($Type $(, $InFile)?),)*
                 $($(#[doc = $named_doc])+ $named_field: $NamedType,)*
             }
         }
@@ -217,15 +231,23 @@ macro_rules! kinds {
                 $(let $named_field =
                     if kind == Some(NamedKind::$Named) { fault.take_named() } else { None };)*
                 let Fault { at, lasts, when, reached_by, per_message, dice, limits, $($field,)* } = fault;
-                Self { at, lasts, when, reached_by, per_message, dice, limits, $($field,)* $($named_field,)* }
+                let when = when.map(WhenInFile::from);
+                $($(let $field = $field.map(<$InFile>::from);)?)*
+                let mut file =
+                    Self { at, lasts, when, reached_by, per_message, dice, limits, $($field,)* $($named_field,)* };
+                file.move_fields_inside();
+                file
             }
         }
 
         impl TryFrom<FaultInFile> for Fault {
             type Error = String;
 
-            fn try_from(file: FaultInFile) -> Result<Self, String> {
+            fn try_from(mut file: FaultInFile) -> Result<Self, String> {
+                file.move_fields_outside()?;
                 let FaultInFile { at, lasts, when, reached_by, per_message, dice, limits, $($field,)* .. } = file;
+                let when = when.map(SeamTrigger::from);
+                $($(let $field = $field.map(<$InFile>::into);)?)*
                 let mut fault = Self { at, lasts, when, reached_by, per_message, dice, limits, $($field,)* };
                 let mut given = fault.given_fields();
                 $(if let Some(fields) = file.$named_field {
@@ -395,7 +417,7 @@ kinds! {
         /// Links deliver nothing during the fault, and everything when it ends.
         clog "clog" Clog(CloggedLinks),
         /// Nodes need more time for everything.
-        slow "slow" Slow(SlowNodes),
+        slow "slow" Slow(SlowNodes, SlowInFile),
         /// Monotonic clocks run fast or slow.
         clock_rate "clock-rate" ClockRate(ClockRate),
         /// Wall clocks are set forward or back.

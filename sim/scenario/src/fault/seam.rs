@@ -60,11 +60,11 @@ pub enum SeamSide {
     After,
 }
 
-const fn first() -> u32 {
+pub(super) const fn first() -> u32 {
     1
 }
 
-const fn is_first(nth: &u32) -> bool {
+pub(super) const fn is_first(nth: &u32) -> bool {
     *nth == 1
 }
 
