@@ -92,6 +92,13 @@ fn a_field_may_stand_inside_the_object_that_it_modifies() {
 }
 
 #[test]
+fn a_wrong_slow_fault_is_not_called_missing() {
+    let slow = r#"{ "at": "4s", "slow": { "target": "all" }, "per_message": "1ms" }"#;
+    let found = mistakes(&VALID.replace(FIRST_FAULT, slow));
+    assert!(found.len() == 1 && found[0].contains("missing field `times`"), "{found:?}");
+}
+
+#[test]
 fn wrong_fields() {
     assert_mistakes(&[
         (

@@ -36,7 +36,8 @@ impl ScenarioChecker<'_> {
         }
         if let Some(Duration(per_message)) = fault.per_message {
             let path = format!("{path}.per_message");
-            if fault.slow.is_none() {
+            // A fault has no kind if its `slow` had a mistake.
+            if fault.slow.is_none() && fault.fault_kind().is_some() {
                 let help = "add `slow`, or leave it out";
                 self.add_with_help(&path, "only `slow` nodes need time for each message", help);
             } else if per_message == Span::ZERO {
