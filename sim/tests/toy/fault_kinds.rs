@@ -281,3 +281,13 @@ fn overlapping_faults_of_one_process_do_not_end_each_other() {
     );
     assert!(durable_on_disk([2_000, 3_000]) > 5 && durable_on_disk([4_600, 5_600]) > 5);
 }
+
+#[test]
+fn a_random_target_avoids_the_targets_that_are_listed_after_it() {
+    for nodes in [[0, 1], [1, 2], [0, 2]] {
+        let target = json!([{ "random": 1 }, { "nodes": nodes }]);
+        let (outcome, _) =
+            run_with(json!([{ "at": "1s", "for": "1s", "crash": { "target": target } }]));
+        assert_eq!(outcome.scripted[0].whom, "n0, n1, n2");
+    }
+}
