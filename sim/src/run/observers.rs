@@ -76,7 +76,7 @@ pub(crate) struct Observers<'r, M: Machine> {
     pub(super) tracer: Option<Tracer<'r, M>>,
     /// True while the operator stops removed nodes. Their events are those of power failures.
     pub(super) is_switching_off: bool,
-    /// The name for people of the fault that begins or ends, if its event has the name of its carrier.
+    /// The name for people of the fault that begins or ends. Its event may have the name of another kind.
     pub(super) fault_name: Option<&'static str>,
     /// The latest line of the trace, and the line that causes the next one.
     pub(crate) latest_mark: TraceMark,

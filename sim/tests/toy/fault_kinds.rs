@@ -291,3 +291,10 @@ fn a_random_target_avoids_the_targets_that_are_listed_after_it() {
         assert_eq!(outcome.scripted[0].whom, "n0, n1, n2");
     }
 }
+
+#[test]
+fn the_partition_of_a_client_is_shown_as_a_partition() {
+    let (outcome, _) =
+        run_with(json!([{ "at": "1s", "for": "1s", "partition": { "isolate": { "client": 0 } } }]));
+    assert!(outcome.highlights.iter().any(|shown| shown.what == "fault 0: partition ended"));
+}

@@ -119,7 +119,8 @@ impl<S: System> Run<'_, S> {
         // The event contains the id and not the index in the plan, so that a plan written to a file gives the same run.
         let kind = kind_in_events(planned, affected);
         let began = Event::FaultBegan { index: planned.id, kind, nodes: affected.nodes };
-        self.timeline.observers.fault_name = planned.fault.named_kind().map(NamedKind::name);
+        self.timeline.observers.fault_name =
+            planned.change.is_none().then(|| planned.fault.label());
         self.timeline.see(&self.cluster, &began);
         if let Some(ends_at) = ends_at {
             self.timeline.schedule(ends_at, ScheduledEvent::FaultEnds(fault_index));
@@ -134,7 +135,8 @@ impl<S: System> Run<'_, S> {
         let planned = &self.plan.faults[fault_index as usize];
         let kind = kind_in_events(planned, &state.affected);
         let ended = Event::FaultEnded { index: planned.id, kind };
-        self.timeline.observers.fault_name = planned.fault.named_kind().map(NamedKind::name);
+        self.timeline.observers.fault_name =
+            planned.change.is_none().then(|| planned.fault.label());
         self.timeline.see(&self.cluster, &ended);
     }
 
