@@ -290,6 +290,9 @@ impl<'r, S: System> Run<'r, S> {
         } else {
             self.schedule_plan();
             self.cluster.start_cluster(&mut self.timeline);
+            // So far, faults have waited only for these starts.
+            self.cluster.stop_all_watching();
+            self.handle_pending_faults();
             self.with_clients(|workload, context| workload.begin(context));
         }
         let mut events_left = self.setup.scenario.max_events;
@@ -342,7 +345,9 @@ impl<'r, S: System> Run<'r, S> {
         for fault_index in self.view().order_of_faults() {
             let planned = &self.plan.faults[fault_index as usize];
             let begins_at = start.after(planned.fault.at.0);
-            if begins_at < self.plan.calm_at {
+            if self.view().awaits_first_start(&planned.fault) {
+                self.begin_fault(fault_index);
+            } else if begins_at < self.plan.calm_at {
                 self.timeline.schedule(begins_at, ScheduledEvent::FaultBegins(fault_index));
             }
         }

@@ -298,3 +298,15 @@ fn the_partition_of_a_client_is_shown_as_a_partition() {
         run_with(json!([{ "at": "1s", "for": "1s", "partition": { "isolate": { "client": 0 } } }]));
     assert!(outcome.highlights.iter().any(|shown| shown.what == "fault 0: partition ended"));
 }
+
+#[test]
+fn a_fault_can_wait_for_a_first_start() {
+    for side in ["before", "after"] {
+        let (_, lines) = run_with(json!([{
+            "at": "0s", "for": "1s", "when": { "seam": "first-start", "side": side },
+            "power_loss": { "target": { "node": 1 } },
+        }]));
+        assert!(!between(&lines, &["crashed"], [0, 1]).is_empty(), "{side}");
+        assert!(!between(&lines, &["booted"], [1_000, 1_100]).is_empty(), "{side}");
+    }
+}

@@ -69,6 +69,8 @@ pub(super) const fn is_first(nth: &u32) -> bool {
 }
 
 impl SeamTrigger {
+    /// Like [`START_SEAM`], for the starts with which a run begins. They happen before any other fault waits.
+    pub const FIRST_START: &str = "first-start";
     /// Episodes use these two seams if a system lists them: a process sends a message, or replies to a client.
     pub const SEND: &str = "send";
     /// See [`Self::SEND`].

@@ -34,11 +34,12 @@ use crate::cluster::{
 use crate::run::plan::PlannedFault;
 use crate::run::timeline::ScheduledEvent;
 use crate::scenario::{
-    ChaosKind, Fault, FaultKind, Members, NamedKind, PathPattern, SeamTrigger, Target, WRITE_SEAM,
+    ChaosKind, Fault, FaultKind, Members, NamedKind, PathPattern, START_SEAM, SeamTrigger, Target,
+    WRITE_SEAM,
 };
 use crate::system::System;
 use effects::Onset;
-use interregnum_core::NodeSet;
+use interregnum_core::{NodeSet, Span};
 use std::sync::Arc;
 use targets::ResolvedTarget;
 
@@ -168,10 +169,16 @@ impl<S: System> Run<'_, S> {
         state.watches_no_process = watched.process_indices.is_empty();
         let after_effects =
             if interruption.is_some() { kind.and_then(FaultKind::after_effects) } else { None };
-        let is_any_write = when.seam == WRITE_SEAM && !S::SEAMS.contains(&WRITE_SEAM);
+        let seam = if when.seam == WRITE_SEAM && !S::SEAMS.contains(&WRITE_SEAM) {
+            ANY_WRITE
+        } else if self.view().awaits_first_start(fault) {
+            START_SEAM
+        } else {
+            &when.seam
+        };
         self.cluster.watch_seam(SeamWatch {
             fault: fault_index,
-            seam: if is_any_write { ANY_WRITE } else { &when.seam }.to_owned(),
+            seam: seam.to_owned(),
             side: when.side,
             remaining_count: when.nth,
             process_indices: watched.process_indices,
@@ -241,6 +248,14 @@ impl<S: System> Run<'_, S> {
 }
 
 impl RunView<'_> {
+    /// Returns true if the fault must wait before the cluster starts. Real programs get no fault until they are ready.
+    pub(super) fn awaits_first_start(&self, fault: &Fault) -> bool {
+        fault.at.0 == Span::ZERO
+            && fault.when.as_ref().is_some_and(|when| when.seam == SeamTrigger::FIRST_START)
+            && !self.system.seams().contains(&SeamTrigger::FIRST_START)
+            && !self.system.has_real_programs()
+    }
+
     fn awaits_change(&self, fault: &Fault) -> bool {
         self.operator.is_some() && fault.when.as_ref().is_some_and(|it| it.seam == Members::CHANGE)
     }
