@@ -6,8 +6,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The number of terms kept. Earlier ones are dropped.
-pub(crate) const MAX_TERMS: usize = 200;
+/// The number of terms that the outcome of a run keeps.
+const MAX_TERMS: usize = 2_000;
 
 /// The holders of one role over time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -85,12 +85,17 @@ impl RoleLane {
 
     /// Begins a new term without ending the previous one. Then the lane shows how long a former holder went on.
     pub fn begin_beside(&mut self, holder: String, TrueTime(at_ns): TrueTime) {
-        if self.terms.len() == MAX_TERMS {
-            // A term that still runs is kept, so that no gap appears.
-            let ended = self.terms.iter().position(|term| term.ended.is_some());
-            self.terms.remove(ended.unwrap_or(0));
-        }
         self.terms.push(HolderTerm { who: holder, from_ns: at_ns, ended: None });
+    }
+
+    /// Limits the size of the lane, after its terms have been counted.
+    pub(crate) fn drop_early_terms(&mut self) {
+        let latest = self.terms.split_off(self.terms.len().saturating_sub(MAX_TERMS));
+        let kept_from_ns = latest.first().map_or(0, |term| term.from_ns);
+        // A term that still runs then is kept, so that no gap appears.
+        self.terms.retain(|term| term.ended.as_ref().is_none_or(|(at, _)| *at > kept_from_ns));
+        self.terms.extend(latest);
+        self.terms.shrink_to_fit();
     }
 
     /// Ends the term of `holder`, if it is still running.

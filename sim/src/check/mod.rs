@@ -38,7 +38,6 @@ pub use curve::Curve;
 pub use event_name::EventName;
 pub use finding::{Evidence, Finding, Highlight, HighlightKind, Property, PropertyKind};
 pub use judge::Judge;
-pub(crate) use lane::MAX_TERMS;
 pub use lane::{HolderTerm, LanePeriod, ReportTable, RoleLane};
 pub use layer_check::{LayerCheck, layer_event};
 pub use linearizability::{

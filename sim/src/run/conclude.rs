@@ -70,6 +70,9 @@ impl RunView<'_> {
         if let Some(operator) = self.operator.filter(|operator| !operator.is_idle) {
             lanes.push(operator.lane.clone());
         }
+        for lane in &mut lanes {
+            lane.drop_early_terms();
+        }
         let refusals = seen.refusals.map(|it| TimeLineRow::Refused.curve(it));
         let curves = seen.curves.into_iter().chain(summary).chain(refusals).collect();
         Outcome {

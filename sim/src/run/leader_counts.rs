@@ -2,7 +2,7 @@
 
 use super::outcome::Caveat;
 use super::stored_text::Untested;
-use crate::check::{MAX_TERMS, RoleLane};
+use crate::check::RoleLane;
 use crate::scenario::Scenario;
 use interregnum_core::Span;
 use std::collections::BTreeMap;
@@ -45,9 +45,8 @@ pub(super) fn count_leaders(
         let Some(value) = values.iter().map(|values| values[index]).max() else { break };
         *counts.entry(name.to_owned()).or_default() += value;
         let limit = scenario.expect.at_most.get(name).copied();
-        let cause = if lanes.iter().any(|lane| lane.terms.len() >= MAX_TERMS) {
-            "a role had so many leaders that the run may have dropped the first ones"
-        } else if name == CHANGES && starts.iter().any(|start_ns| *start_ns >= periods.calm_ns) {
+        let cause = if name == CHANGES && starts.iter().any(|start_ns| *start_ns >= periods.calm_ns)
+        {
             "the start lasted until the calm phase"
         } else if name == CHANGES && limit == Some(value) && lanes.iter().any(is_vacant_at_calm) {
             "a role had no leader when the calm phase began; make `duration` longer"
@@ -79,7 +78,7 @@ fn count_lane(lane: &RoleLane, start_ns: u64, periods: &Periods) -> [u64; 3] {
         return [to_millis(periods.end_ns), to_millis(periods.end_ns), 0];
     };
     let gaps = lane.gaps(periods.end_ns).into_iter().map(|(from, to, _)| to - from);
-    let until_first = if lane.terms.len() < MAX_TERMS { first.from_ns } else { 0 };
+    let until_first = first.from_ns;
     let changes =
         lane.terms[1..].iter().filter(|term| (start_ns..periods.calm_ns).contains(&term.from_ns));
     [
@@ -133,8 +132,8 @@ mod tests {
     }
 
     #[test]
-    fn a_lane_that_lost_terms_satisfies_no_limit() {
-        let begins: Vec<_> = (0..300).map(|term| term * 10).collect();
-        assert_eq!(counts_of(&begins, 0, 100), [None, None, Some(199)]);
+    fn any_number_of_terms_is_counted() {
+        let begins: Vec<_> = (1..=3_000).collect();
+        assert_eq!(counts_of(&begins, 0, 100), [1, 0, 2_999].map(Some));
     }
 }
