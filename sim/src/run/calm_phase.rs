@@ -46,6 +46,16 @@ struct HealedSet {
     disks: NodeSet,
     /// The only node whose links are healed. `None` if all links between the healed nodes are.
     hub: Option<NodeId>,
+    /// The reason why `nodes` is empty.
+    obstacle: Option<CalmObstacle>,
+}
+
+/// The reason why the calm phase heals no node.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum CalmObstacle {
+    TooFewNodes,
+    /// The listed nodes are enough, but not with only the links of the listed hub.
+    UnusableHub,
 }
 
 impl<S: System> Run<'_, S> {
@@ -64,7 +74,7 @@ impl<S: System> Run<'_, S> {
         let mut rng = SeededRng::new(self.seed, RandomSource::Calm);
         let healed_set = self.view().choose_healed(&mut rng);
         self.record_healed(healed_set);
-        let HealedSet { nodes, disks, hub } = healed_set;
+        let HealedSet { nodes, disks, hub, .. } = healed_set;
         let healed = nodes.union(disks);
         let cuts = self.view().choose_calm_cuts(healed, hub, &mut rng);
         self.cluster.network.replace_cuts(cuts.all.into_iter());
@@ -114,9 +124,9 @@ impl<S: System> Run<'_, S> {
     /// Records the healed nodes for the outcome, so that a scenario file can list them.
     fn record_healed(&mut self, healed_set: HealedSet) {
         let CalmPhase { within, healed: listed, .. } = &self.setup.scenario.calm;
-        let HealedSet { nodes, disks, hub } = healed_set;
+        let HealedSet { nodes, disks, hub, .. } = healed_set;
         let healed = nodes.union(disks);
-        self.has_no_quorum = nodes.is_empty();
+        self.calm_obstacle = healed_set.obstacle;
         if listed.is_none() && self.view().had_faults() {
             // JSON documents have these names as fields.
             let healed_nodes = ("healed after the faults".to_owned(), healed.to_string());
@@ -179,9 +189,11 @@ impl RunView<'_> {
         });
         let mut nodes = chosen.unwrap_or(NodeSet::EMPTY);
         let mut hub = if allows_hub && had_faults { choose_hub(nodes, rng) } else { None };
+        let mut obstacle = CalmObstacle::TooFewNodes;
         if listed.is_some() {
             hub = listed_hub.map(NodeId);
-            if hub.is_some_and(|hub| !allows_hub || !nodes.contains(hub)) {
+            if !nodes.is_empty() && hub.is_some_and(|hub| !allows_hub || !nodes.contains(hub)) {
+                obstacle = CalmObstacle::UnusableHub;
                 nodes = NodeSet::EMPTY;
             }
         }
@@ -196,7 +208,7 @@ impl RunView<'_> {
         if !nodes.is_empty() {
             nodes = nodes.union(self.system.always_healed());
         }
-        HealedSet { nodes, disks, hub }
+        HealedSet { nodes, disks, hub, obstacle: nodes.is_empty().then_some(obstacle) }
     }
 
     /// Chooses the links that are cut in the calm phase. Heals the links between the healed nodes, or only those of the

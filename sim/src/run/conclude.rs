@@ -1,6 +1,7 @@
 //! Makes the outcome of a run from its final state.
 
 use super::Run;
+use super::calm_phase::CalmObstacle;
 use super::faults::FaultState;
 use super::faults::fault_report::FaultReport;
 use super::faults::targets::ResolvedTarget;
@@ -219,10 +220,13 @@ impl RunView<'_> {
             what: format!("{why}: from then on the system claims nothing, and nothing is judged"),
             ends_claims: true,
         });
-        let without_quorum_since = if self.has_no_quorum { self.calm_since } else { None };
-        let reason = match self.scenario.calm.healed {
-            Some(_) => "`calm.healed` names too few nodes that can serve",
-            None => "too few nodes were left that can serve",
+        let without_quorum_since = self.calm_obstacle.and(self.calm_since);
+        let reason = match (self.calm_obstacle, &self.scenario.calm.healed) {
+            (Some(CalmObstacle::UnusableHub), _) => {
+                "the system cannot serve with only the links of `calm.hub`"
+            }
+            (_, Some(_)) => "`calm.healed` names too few nodes that can serve",
+            (_, None) => "too few nodes were left that can serve",
         };
         let no_service = without_quorum_since.map(|at| Caveat {
             at_ns: at.0,

@@ -64,6 +64,7 @@ use crate::run::timeline::{OrderedLinks, ScheduledEvent, Timeline};
 use crate::run::trace::{Recorder, Tracer};
 use crate::scenario::CalmPhase;
 use crate::system::{ClientAction, ClientContext, RunningWorkload, Setup, System, Workload};
+use calm_phase::CalmObstacle;
 use configured_system::WithSetup;
 use faults::FaultState;
 use interregnum_core::{LocalTime, NodeId, Span};
@@ -99,8 +100,8 @@ struct Run<'r, S: System> {
     calm_since: Option<TrueTime>,
     /// The calm phase with the nodes that it healed, as a scenario file would describe it. `None` before it begins.
     calm_phase: Option<CalmPhase>,
-    /// True if the calm phase found no set of nodes that can serve.
-    has_no_quorum: bool,
+    /// `None` unless the calm phase found no set of nodes that can serve.
+    calm_obstacle: Option<CalmObstacle>,
     monitor: &'r dyn Monitor,
     /// True while workload code runs, so that a panic is attributed to it.
     is_workload_running: bool,
@@ -258,7 +259,7 @@ impl<'r, S: System> Run<'r, S> {
             seed,
             calm_since: None,
             calm_phase: None,
-            has_no_quorum: false,
+            calm_obstacle: None,
             monitor,
             is_workload_running: false,
             later_seed: seed,

@@ -237,8 +237,10 @@ fn heals_too_few(scenario: &Scenario, outcome: &Outcome) -> bool {
     let healed = outcome.calm.as_ref().and_then(|calm| calm.healed.as_ref());
     let nodes = outcome.nodes_drawn().unwrap_or(scenario.cluster.nodes);
     let is_majority = listed.iter().filter(|node| **node < nodes).count() > usize::from(nodes / 2);
-    let is_intended =
-        is_majority && scenario.has_fixed_members() && !scenario.expect.at_least.is_empty();
+    let is_intended = is_majority
+        && scenario.calm.hub.is_none()
+        && scenario.has_fixed_members()
+        && !scenario.expect.at_least.is_empty();
     !is_intended
         && healed.is_some_and(|healed| healed.iter().all(|node| *node >= nodes))
         && outcome.properties.iter().any(is_claimed)

@@ -4,6 +4,7 @@
 //! run for each message, belongs to [`RunView`], which is compiled once.
 
 use super::Run;
+use super::calm_phase::CalmObstacle;
 use super::configured_system::ConfiguredSystem;
 use super::faults::FaultState;
 use super::operator::Operator;
@@ -34,7 +35,7 @@ pub(super) struct RunView<'v> {
     pub(super) now: TrueTime,
     pub(super) calm_since: Option<TrueTime>,
     pub(super) calm_phase: Option<&'v CalmPhase>,
-    pub(super) has_no_quorum: bool,
+    pub(super) calm_obstacle: Option<CalmObstacle>,
 }
 
 impl<S: System> Run<'_, S> {
@@ -54,7 +55,7 @@ impl<S: System> Run<'_, S> {
             now: self.timeline.time(),
             calm_since: self.calm_since,
             calm_phase: self.calm_phase.as_ref(),
-            has_no_quorum: self.has_no_quorum,
+            calm_obstacle: self.calm_obstacle,
         }
     }
 }

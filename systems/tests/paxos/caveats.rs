@@ -168,3 +168,15 @@ fn drawn_settings_keep_the_defaults_that_a_file_gives() {
     assert!(names.contains("settings."), "{names}");
     assert!(!names.contains("cluster.nodes") && !names.contains("clocks.rate_ppm"), "{names}");
 }
+
+#[test]
+fn required_counts_do_not_excuse_a_hub_that_cannot_serve() {
+    let scenario = json!({
+        "version": 1, "title": "A hub", "system": "paxos-lease", "duration": "5s",
+        "faults": [{ "at": "1s", "for": "1s", "crash": { "target": { "node": 0 } } }],
+        "calm": { "healed": [0, 1, 3], "hub": 1 }, "expect": { "at_least": { "crashed": 1 } },
+    });
+    let (outcome, judgement) = judged(&scenario, 1);
+    assert_eq!(judgement.verdict, Verdict::Inconclusive);
+    assert!(outcome.caveats[0].what.contains("`calm.hub`"), "{:?}", outcome.caveats);
+}
