@@ -44,6 +44,9 @@ impl<S: System> Run<'_, S> {
 impl RunView<'_> {
     /// Collects the results of the run from the cluster, the plan and the observers.
     fn outcome(&self, observed: Observed, mut seen: Observations) -> Outcome {
+        if !self.scenario.node_settings.is_empty() {
+            self.judge_liveness_of_mixed_nodes(&mut seen);
+        }
         let properties = property_outcomes(&seen);
         let failure = seen.failure.take();
         let describe = |affected: &_| self.describe(affected);
@@ -99,6 +102,30 @@ impl RunView<'_> {
             curves,
             latency: seen.latency,
             caveats,
+        }
+    }
+
+    /// Judges the properties that are excused only because nodes differ in settings. A missed bound is no failure, because
+    /// correct nodes may refuse to work with a node that has other settings.
+    fn judge_liveness_of_mixed_nodes(&self, seen: &mut Observations) {
+        for property in self.system.properties() {
+            let id = property.id;
+            if property.kind != PropertyKind::Liveness
+                || !self.plan.is_claimed(self.system, &property)
+            {
+                continue;
+            }
+            if seen.waived_failures.remove(&id).is_none() {
+                seen.excused.retain(|excused| *excused != id);
+            } else if self.system.has_slower_nodes(id) {
+                seen.remarks.push(Remark::Note(format!(
+                    "{id} was not met in time, but its bound is too short for `node_settings`"
+                )));
+            } else {
+                seen.remarks.push(Remark::Untested(format!(
+                    "{id} was not met in time, which may be due to `node_settings`; to see why, set `expect.observed` to `stalled`"
+                )));
+            }
         }
     }
 

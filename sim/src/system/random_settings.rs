@@ -89,7 +89,7 @@ impl RandomSettings {
     ///
     /// Entries of `node_settings` in the file are kept, and then nothing is added.
     ///
-    /// Call this after all other choices. Liveness has no bound while nodes differ, so it is not judged in these seeds.
+    /// Call this after all other choices. If such a seed misses a bound of liveness, it is at most inconclusive.
     pub fn changing_setting<T: Clone + Into<Value>>(&mut self, name: &str, candidates: &[T]) {
         let random_bits = self.rng.word();
         let interval = self.rng.between(Span::millis(500), Span::secs(4));

@@ -180,3 +180,16 @@ fn required_counts_do_not_excuse_a_hub_that_cannot_serve() {
     assert_eq!(judgement.verdict, Verdict::Inconclusive);
     assert!(outcome.caveats[0].what.contains("`calm.hub`"), "{:?}", outcome.caveats);
 }
+
+#[test]
+fn a_stall_does_not_pass_because_a_node_has_other_settings() {
+    let text = include_str!("../../../scenarios/audit/paxos/off-when-chosen.json");
+    let mut faulty: Value = serde_json::from_str(text).unwrap();
+    faulty["node_settings"] = json!([{ "nodes": [0], "settings": { "mirror": true } }]);
+    faulty["expect"] = json!({});
+    let (_, judgement) = judged(&faulty, 1);
+    assert_eq!(judgement.verdict, Verdict::Inconclusive);
+    assert!(judgement.reasons[0].contains("was not met in time"), "{judgement:?}");
+    let (outcome, _) = judged(&with(&faulty, "mutant", Value::Null), 1);
+    assert_eq!(property(&outcome, "V1").verdict, Finding::Held);
+}

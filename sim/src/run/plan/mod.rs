@@ -230,34 +230,33 @@ impl Plan {
         limits != Some(ChaosLimits::Tolerated) || self.damage_budget.allows(node, chunk, is_torn)
     }
 
-    /// Returns the ids of the properties that need not hold: those that the system does not claim under these faults,
-    /// and liveness if nodes differ in settings. The bounds of liveness are computed from common settings. A property
-    /// that the scenario expects to fail is always judged.
+    /// Returns the ids of the properties that cannot fail the run: those that the system does not claim under these faults,
+    /// and liveness if nodes differ in settings. A property that the scenario expects to fail is always judged.
+    pub(crate) fn excused_properties(&self, system: &dyn ConfiguredSystem) -> Vec<&'static str> {
+        let scenario = system.scenario();
+        let nodes_differ = !scenario.node_settings.is_empty();
+        if self.untolerated_kinds.is_empty() && !nodes_differ {
+            return Vec::new();
+        }
+        let is_excused = |property: &&Property| {
+            let has_no_bound = nodes_differ && property.kind == PropertyKind::Liveness;
+            (!self.is_claimed(system, property) || has_no_bound)
+                && !may_fail(&scenario.expect, property)
+        };
+        system.properties().iter().filter(is_excused).map(|property| property.id).collect()
+    }
+
+    /// Returns true if the system claims that the property holds under the faults of this plan.
     ///
     /// Some systems store their settings on the disk. If a disk is replaced and the settings of a node change in the
     /// same run, the system may forget which settings were in force, and claims nothing.
-    pub(crate) fn excused_properties(&self, system: &dyn ConfiguredSystem) -> Vec<&'static str> {
-        let scenario = system.scenario();
-        let untolerated_kinds = &self.untolerated_kinds;
-        let expect = &scenario.expect;
-        let nodes_differ = !scenario.node_settings.is_empty();
-        if untolerated_kinds.is_empty() && !nodes_differ {
-            return Vec::new();
-        }
-        let properties = system.properties();
+    pub(super) fn is_claimed(&self, system: &dyn ConfiguredSystem, property: &Property) -> bool {
+        let kinds = &self.untolerated_kinds;
         let settings_change =
-            scenario.node_settings.iter().any(|settings| settings.from.0 > Span::ZERO);
-        let may_forget_settings = settings_change
-            && system.notes_settings()
-            && untolerated_kinds.contains(&ChaosKind::BlankDisk);
-        let is_excused = |property: &&Property| {
-            let is_not_claimed = may_forget_settings
-                || !untolerated_kinds.is_empty()
-                    && !system.holds_beyond(property, untolerated_kinds);
-            let has_no_bound = nodes_differ && property.kind == PropertyKind::Liveness;
-            (is_not_claimed || has_no_bound) && !may_fail(expect, property)
-        };
-        properties.iter().filter(is_excused).map(|property| property.id).collect()
+            system.scenario().node_settings.iter().any(|settings| settings.from.0 > Span::ZERO);
+        let may_forget_settings =
+            settings_change && system.notes_settings() && kinds.contains(&ChaosKind::BlankDisk);
+        !may_forget_settings && (kinds.is_empty() || system.holds_beyond(property, kinds))
     }
 
     /// Returns `scenario` with all faults of this plan in its list, so that it gives the same run with the same seed.
