@@ -288,11 +288,10 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
             // A search does not use the delays of the network either.
             warnings = warnings::unsearched_fields(&self.scenario);
         }
-        warnings.extend(warnings::clock_errors(&WithSetup {
-            system: &*self.system,
-            setup: &self.setup(),
-        }));
-        warnings.extend(warnings::shortened_faults(&self.scenario, self.survives()));
+        let system = WithSetup { system: &*self.system, setup: &self.setup() };
+        warnings.extend(warnings::clock_errors(&system));
+        warnings.extend(warnings::shortened_faults(&self.scenario));
+        warnings.extend(plan::unusable_kinds(&system));
         if self.system.real_programs().is_some() && self.scenario.workload.contains_key("clients") {
             let mistake = Mistake::new("workload.clients", "this field has no effect on programs");
             warnings.push(mistake.with_help("set `client.count` in the file of `--programs`"));

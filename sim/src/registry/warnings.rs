@@ -2,9 +2,7 @@
 
 use crate::run::configured_system::ConfiguredSystem;
 use crate::run::plan::may_fail;
-use crate::scenario::{
-    ChaosKind, ChaosLimits, ExpectedResult, LinkKind, Mistake, Scenario, Target, path_step,
-};
+use crate::scenario::{ChaosKind, ExpectedResult, LinkKind, Mistake, Scenario, Target, path_step};
 
 /// Warns about clock errors that exceed what the system assumes, if properties that depend on clocks are judged.
 pub(super) fn clock_errors(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
@@ -67,9 +65,8 @@ pub(super) fn ineffective_faults(
     ineffective.collect()
 }
 
-/// Warns about faults that the file asks for and a run gets only in part. `tolerated` are the kinds that the system
-/// claims to survive.
-pub(super) fn shortened_faults(scenario: &Scenario, tolerated: &[ChaosKind]) -> Vec<Mistake> {
+/// Warns about faults that the file asks for and a run gets only in part.
+pub(super) fn shortened_faults(scenario: &Scenario) -> Vec<Mistake> {
     let mut warnings = oversized_faults(scenario);
     let mut check_end = |field: String, end| {
         if let Some(duration) = scenario.duration.filter(|duration| duration.0 < end) {
@@ -88,19 +85,6 @@ pub(super) fn shortened_faults(scenario: &Scenario, tolerated: &[ChaosKind]) -> 
     }
     let Some(chaos) = &scenario.chaos else { return warnings };
     check_end("chaos.for".to_owned(), chaos.lasts.0);
-    for (index, kind) in scenario.random_kinds().unwrap_or_default().iter().enumerate() {
-        let Some(kind) = kind.basic() else { continue };
-        if chaos.limits == ChaosLimits::Beyond || tolerated.contains(&kind) {
-            continue;
-        }
-        let message = format!(
-            "`{}` does not claim to survive `{}`, so it is never chosen",
-            scenario.system,
-            kind.name()
-        );
-        let help = "leave it out, or add `\"limits\": \"beyond\"`";
-        warnings.push(Mistake::new(format!("chaos.kinds[{index}]"), message).with_help(help));
-    }
     warnings
 }
 

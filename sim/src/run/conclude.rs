@@ -7,6 +7,7 @@ use super::faults::fault_report::FaultReport;
 use super::faults::targets::ResolvedTarget;
 use super::leader_counts::{Periods, count_leaders};
 use super::observers::Observations;
+use super::plan::unusable_kinds;
 use super::stored_text::{TimeLineRow, Untested};
 use super::verdict::{CLIENTS, CLIENTS_NEVER_SERVED, may_exceed_claims};
 use super::view::RunView;
@@ -46,6 +47,9 @@ impl RunView<'_> {
     fn outcome(&self, observed: Observed, mut seen: Observations) -> Outcome {
         if !self.scenario.node_settings.is_empty() {
             self.judge_liveness_of_mixed_nodes(&mut seen);
+        }
+        for warning in unusable_kinds(self.system) {
+            seen.remarks.push(Remark::Note(warning.message));
         }
         let properties = property_outcomes(&seen);
         let failure = seen.failure.take();

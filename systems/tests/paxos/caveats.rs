@@ -193,3 +193,14 @@ fn a_stall_does_not_pass_because_a_node_has_other_settings() {
     let (outcome, _) = judged(&with(&faulty, "mutant", Value::Null), 1);
     assert_eq!(property(&outcome, "V1").verdict, Finding::Held);
 }
+
+#[test]
+fn the_result_names_a_listed_kind_that_is_never_chosen() {
+    let mut pair = with(&scenario(&json!([])), "cluster.nodes", json!(2));
+    pair["chaos"] = json!({ "for": "1s", "kinds": ["crash", "blank-disk"] });
+    let caveats = run(&pair, 1).caveats;
+    assert!(
+        caveats.iter().any(|caveat| caveat.what.contains("`blank-disk`, so it is never chosen")),
+        "{caveats:?}"
+    );
+}

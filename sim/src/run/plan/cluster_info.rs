@@ -4,8 +4,8 @@ use super::damage_budget::DamageBudget;
 use crate::cluster::rng::SeededRng;
 use crate::run::configured_system::ConfiguredSystem;
 use crate::scenario::{
-    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Fault, Members, MessageFilter, NamedKind,
-    START_SEAM, SeamTrigger, Target, seams_with,
+    AnyKind, Chaos, ChaosKind, ChaosLimits, ChaosSettings, Fault, Members, MessageFilter, Mistake,
+    NamedKind, START_SEAM, SeamTrigger, Target, seams_with,
 };
 use crate::system::{NodeKind, Tolerance};
 use interregnum_core::{NodeSet, Span};
@@ -179,6 +179,48 @@ impl<'s> ClusterInfo<'s> {
     pub(super) fn is_requested(&self, fault: &Fault) -> bool {
         fault.named_kind().is_some_and(|kind| self.requested_kinds.contains(&kind))
     }
+}
+
+/// Returns a warning for each kind in `chaos.kinds` that no seed can put to use.
+pub(crate) fn unusable_kinds(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
+    use ChaosKind::{BlankDisk, Crash, PowerLoss, TornWrite};
+    let scenario = system.scenario();
+    let (Some(chaos), Some(kinds)) = (&scenario.chaos, scenario.random_kinds()) else {
+        return Vec::new();
+    };
+    let tolerance = system.common_tolerance();
+    let is_tolerated = |kind: ChaosKind| {
+        tolerance.kinds.contains(&kind) && (kind != BlankDisk || tolerance.damaged_copies > 0)
+    };
+    let is_in_use = |kind: ChaosKind| {
+        kinds.contains(&kind.into())
+            || scenario.faults.iter().any(|fault| fault.chaos_kind() == Some(kind))
+    };
+    let has_restarts = [Crash, PowerLoss, TornWrite, BlankDisk].into_iter().any(is_in_use)
+        || kinds.contains(&AnyKind::SignalTerm)
+        || system.service_faults().contains(&NamedKind::SignalTerm.class())
+        || scenario.faults.iter().any(Fault::is_sigterm);
+    let mut warnings = Vec::new();
+    for (index, kind) in kinds.iter().enumerate() {
+        let path = format!("chaos.kinds[{index}]");
+        if let Some(kind) = kind.basic()
+            && chaos.limits == ChaosLimits::Tolerated
+            && !is_tolerated(kind)
+        {
+            let message = format!(
+                "`{}` does not claim to survive `{}`, so it is never chosen",
+                scenario.system,
+                kind.name()
+            );
+            let help = "leave it out, or add `\"limits\": \"beyond\"`";
+            warnings.push(Mistake::new(path, message).with_help(help));
+        } else if *kind == AnyKind::NewAddress && !has_restarts {
+            let message =
+                "`new-address` acts at restarts, but no fault such as `crash` restarts a node";
+            warnings.push(Mistake::new(path, message).with_help("add `crash` to the list"));
+        }
+    }
+    warnings
 }
 
 /// Returns the named kind of this class, unless it belongs to its carrier.

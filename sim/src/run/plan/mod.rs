@@ -28,6 +28,8 @@ mod kind_options;
 mod stable_period;
 mod stopped_nodes;
 
+pub(crate) use cluster_info::unusable_kinds;
+
 use crate::check::{Property, PropertyKind};
 use crate::cluster::clock::{Clock, ClockChange, EPOCH, TrueTime};
 use crate::cluster::rng::{RandomSource, SeededRng};
