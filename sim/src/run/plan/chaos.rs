@@ -94,6 +94,7 @@ pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64)
     generated.faults.sort_by_key(|fault| fault.at);
     generated.add_stable_period(chaos, cluster, seed);
     generated.limit_stopped_nodes(chaos, cluster);
+    generated.list_named_kinds(cluster);
     generated
 }
 
@@ -141,6 +142,18 @@ impl RandomFaults {
         }
         self.faults.extend(faults);
         self.changes = changes;
+    }
+
+    fn list_named_kinds(&mut self, cluster: &ClusterInfo<'_>) {
+        for &kind in &cluster.requested_kinds {
+            let count = self.faults.iter().filter(|fault| fault.named_kind() == Some(kind)).count();
+            let extent = match count {
+                0 => "off".to_owned(),
+                1 => "1 fault".to_owned(),
+                _ => format!("{count} faults"),
+            };
+            self.options.push((kind.name().to_owned(), extent));
+        }
     }
 
     fn add_hung_disks(&mut self, cluster: &ClusterInfo<'_>, seed: u64) {
