@@ -4,7 +4,7 @@ use super::{ChaosLimits, ExpectedResult, Scenario};
 use interregnum_core::Fingerprint;
 use serde_json::{Value, json};
 
-/// Returns the hash of all fields that influence a run. It leaves out `title`, `why`, `expect`, `explore`, `seed` and
+/// Returns the hash that identifies a scenario. It leaves out `title`, `why`, `expect`, `explore`, `seed` and
 /// `$schema`.
 ///
 /// The expected failure is part of the hash if the scenario goes beyond what the system claims to survive. Such a run
@@ -35,6 +35,26 @@ pub fn scenario_hash(scenario: &Scenario) -> Fingerprint {
     // Another crate may enable the feature `preserve_order` of `serde_json`.
     value.sort_all_objects();
     Fingerprint::of(value.to_string().as_str())
+}
+
+/// Returns the hash by which a replay notices an edited file. It extends [`scenario_hash`], which stored data contains, by
+/// the bounds of a history, and by the property for which a check may let a run with a planted bug continue.
+#[must_use]
+pub fn replay_hash(scenario: &Scenario) -> Fingerprint {
+    let hash = scenario_hash(scenario);
+    let mut further = json!({});
+    if scenario.choices.is_some() {
+        let explore = scenario.explore.clone().unwrap_or_default();
+        further["explore"] = json!([explore.bounds, explore.reductions]);
+    }
+    if scenario.mutant.is_some() {
+        further["expect"] = json!(scenario.expect.invariant);
+    }
+    if further == json!({}) {
+        return hash;
+    }
+    further.sort_all_objects();
+    Fingerprint::of(format!("{hash}{further}").as_str())
 }
 
 /// Returns true if the run ends with the expected failure and ignores others.

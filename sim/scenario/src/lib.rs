@@ -35,7 +35,7 @@ pub use fault::{
     SeamSide, SeamTrigger, SlowDisk, SlowMessages, SlowNodes, SocketFault, TornWrite,
     UnavailableDisks, WRITE_SEAM, seams_with,
 };
-pub use hash::scenario_hash;
+pub use hash::{replay_hash, scenario_hash};
 pub use layout::{format_json, to_formatted_json};
 pub use located_mistake::{LocatedMistake, nearest_name, suggest_name};
 pub use members::{MemberChange, Members};

@@ -99,6 +99,18 @@ fn a_wrong_slow_fault_is_not_called_missing() {
 }
 
 #[test]
+fn the_hash_of_a_replay_covers_the_expected_property_and_the_bounds_of_a_history() {
+    let mut scenario = load(VALID).scenario;
+    let expecting = replay_hash(&scenario);
+    scenario.expect.invariant = None;
+    assert_ne!(replay_hash(&scenario), expecting);
+    scenario.choices = Some(Vec::new());
+    let history = replay_hash(&scenario);
+    scenario.explore.get_or_insert_default().bounds.crashes += 1;
+    assert_ne!(replay_hash(&scenario), history);
+}
+
+#[test]
 fn wrong_fields() {
     assert_mistakes(&[
         (
