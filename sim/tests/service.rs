@@ -203,3 +203,18 @@ fn the_calm_phase_cuts_links_only_after_faults_and_shows_them() {
     }
     assert!(seeds_with_cuts > 5, "{seeds_with_cuts}");
 }
+
+#[test]
+fn a_client_that_starves_only_during_the_faults_exceeds_its_limit() {
+    for (length, starves) in [("100ms", false), ("3s", true)] {
+        let scenario = Scenario::from_json(json!({
+            "version": 1, "title": "a store", "system": "store", "cluster": { "nodes": 3 },
+            "faults": [{ "at": "1s", "for": length, "pause": { "target": { "node": 1 } } }],
+            "expect": { "at_most": { "max_ms_client_waited": 1000 } },
+        }))
+        .unwrap();
+        let outcome = prepare(Store { start_duration: Span::ZERO }, &scenario).run(1);
+        let reasons = judge(&scenario, &outcome).reasons.concat();
+        assert_eq!(reasons.contains("too many `max_ms_client_waited`"), starves, "{reasons}");
+    }
+}

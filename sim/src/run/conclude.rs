@@ -9,7 +9,7 @@ use super::leader_counts::{Periods, count_leaders};
 use super::observers::Observations;
 use super::plan::unusable_kinds;
 use super::stored_text::{TimeLineRow, Untested};
-use super::verdict::{CLIENTS, CLIENTS_NEVER_SERVED, may_exceed_claims};
+use super::verdict::{CLIENT_WAIT, CLIENTS, CLIENTS_NEVER_SERVED, may_exceed_claims};
 use super::view::RunView;
 use crate::check::planted_bugs::DEVIATIONS;
 use crate::check::{Check, Failure, PropertyCounts, finding};
@@ -183,9 +183,14 @@ impl RunView<'_> {
             add_count(&mut counts, Members::COUNT, operator.completed_count);
         }
         // A run that ends early gives its clients no chance.
-        let starved = seen.was_served.values().filter(|served| !**served).count();
+        let starved = seen.clients.values().filter(|client| !client.was_served).count();
         if starved > 0 && matches!(observed, Observed::Held | Observed::Stalled) {
             add_count(&mut counts, CLIENTS_NEVER_SERVED, starved as u64);
+        }
+        let expect = &self.scenario.expect;
+        if expect.at_most.contains_key(CLIENT_WAIT) || expect.at_least.contains_key(CLIENT_WAIT) {
+            let longest = seen.clients.values().map(|client| client.longest_wait.as_nanos()).max();
+            add_count(&mut counts, CLIENT_WAIT, longest.unwrap_or(0) / 1_000_000);
         }
         if !self.system.needs_clients() {
             add_count(&mut counts, CLIENTS, 0);

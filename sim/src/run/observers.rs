@@ -10,7 +10,7 @@ use crate::cluster::event::{Client, Event, EventKind, EventKinds, positions_by_k
 use crate::cluster::{Cluster, ReachedAssertion, TraceMark};
 use crate::run::highlights::Highlights;
 use crate::run::latency::{Answer, CALL_KINDS, Latency, LatencyWatch};
-use crate::run::service::ServiceTracker;
+use crate::run::service::{ClientService, ServiceTracker};
 use crate::run::trace::{Tracer, describe_fault_start};
 use crate::system::EndOfClaims;
 use interregnum_core::{Fingerprint, FingerprintHasher, Machine, ProcessId};
@@ -94,7 +94,7 @@ pub(super) struct Observations {
     /// The counts of each check and of the assertions. A property may occur several times.
     pub(super) tallies: Vec<PropertyCounts>,
     pub(super) service_counts: Option<PropertyCounts>,
-    pub(super) was_served: LiteMap<Client, bool>,
+    pub(super) clients: LiteMap<Client, ClientService>,
     pub(super) excused: Vec<&'static str>,
     pub(super) claims_ended: Option<(TrueTime, EndOfClaims)>,
     pub(super) waived_failures: LiteMap<&'static str, TrueTime>,
@@ -411,7 +411,7 @@ impl<'r, M: Machine> Observers<'r, M> {
             delivered_count: self.delivered_count(),
             tallies: Vec::new(),
             service_counts: self.service.counts.take(),
-            was_served: take(&mut self.service.was_served),
+            clients: take(&mut self.service.clients),
             excused: take(&mut self.report.excused),
             claims_ended: self.claims_ended,
             waived_failures: take(&mut self.waived_failures),

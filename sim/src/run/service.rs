@@ -73,6 +73,24 @@ pub(crate) struct ServiceGuarantee<'r, M: Machine> {
     pub(crate) required_nodes: RequiredNodesOf<'r, M>,
 }
 
+/// The service that one client has got.
+#[derive(Default)]
+pub(crate) struct ClientService {
+    pub(crate) was_served: bool,
+    /// The longest time from a call until an answer that served the client, or until the calm phase.
+    pub(crate) longest_wait: Span,
+    waiting_since: Option<TrueTime>,
+}
+
+impl ClientService {
+    #[inline]
+    fn end_wait(&mut self, now: TrueTime) {
+        if let Some(since) = self.waiting_since.take() {
+            self.longest_wait = self.longest_wait.max(now.since(since));
+        }
+    }
+}
+
 /// Measures the service that clients get. The module's documentation explains the three stopwatches
 /// `waiting_..._since`.
 pub(crate) struct ServiceTracker<'r, M: Machine> {
@@ -102,8 +120,8 @@ pub(crate) struct ServiceTracker<'r, M: Machine> {
     longest_wait_with_quorum: Outage,
     /// The number of answers that served their clients.
     pub(crate) served_count: u64,
-    /// For each client that has made a call, true if it was ever served.
-    pub(crate) was_served: LiteMap<Client, bool>,
+    /// The clients that have made a call.
+    pub(crate) clients: LiteMap<Client, ClientService>,
     /// True until a client is served, or until a fault stops a process or cuts a link.
     is_starting: bool,
     outages: Vec<Outage>,
@@ -130,7 +148,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
             waiting_with_quorum_since: None,
             longest_wait_with_quorum: Outage::default(),
             served_count: 0,
-            was_served: LiteMap::new_vec(),
+            clients: LiteMap::new_vec(),
             is_starting: true,
             waiting_since: None,
             outages: Vec::new(),
@@ -233,7 +251,10 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
                 if self.member_sets.first().is_some_and(|members| !members.contains(to.node))
                     && self.guarantee.as_ref().is_some_and(|it| it.has_local_clients) => {}
             Event::Asked { client, .. } => {
-                self.was_served.entry(*client).or_default();
+                let service = self.clients.entry(*client).or_default();
+                if self.is_judging {
+                    service.waiting_since.get_or_insert(now);
+                }
                 self.waiting_since.get_or_insert(now);
                 if !self.can_serve_now(view) {
                     self.end_wait_with_quorum(self.quorum_changed_at);
@@ -244,7 +265,9 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
                 self.judge_wait(view, since, report);
             }
             Event::Answered { client, .. } if view.is_service() => {
-                self.was_served.insert(*client, true);
+                let service = self.clients.entry(*client).or_default();
+                service.was_served = true;
+                service.end_wait(now);
                 self.end_outage(now);
                 if self.can_serve_now(view) {
                     self.end_wait_with_quorum(now);
@@ -275,6 +298,9 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
     pub(crate) fn stop_judging(&mut self, now: TrueTime) {
         let has_quorum = self.has_quorum == Some(true);
         self.end_wait_with_quorum(if has_quorum { now } else { self.quorum_changed_at });
+        for (_, service) in self.clients.iter_mut() {
+            service.end_wait(now);
+        }
         self.is_judging = false;
     }
 

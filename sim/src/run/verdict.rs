@@ -25,6 +25,9 @@ pub(super) const CLIENTS: &str = "clients";
 /// The count of the clients that made a call, and that no answer of the whole run served.
 pub const CLIENTS_NEVER_SERVED: &str = "clients_never_served";
 
+/// The count of the longest wait of a single client before the calm phase. A run has it only if `expect` names it.
+pub(crate) const CLIENT_WAIT: &str = "max_ms_client_waited";
+
 /// The result of comparing a run with the scenario's expectation.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
@@ -354,7 +357,10 @@ fn describe_idle_limit<'o>(outcome: &'o Outcome, name: &str, limit: u64) -> Opti
     if LEADER_COUNTS.contains(&name) && !outcome.counts.contains_key(name) {
         return Some("the system reports no leaders");
     }
-    if name == CLIENTS_NEVER_SERVED && count_of(outcome, "calls") == 0 {
+    if name == CLIENT_WAIT && limit >= outcome.calm_began_ns() / 1_000_000 {
+        return Some("it is longer than the time before the calm phase");
+    }
+    if [CLIENTS_NEVER_SERVED, CLIENT_WAIT].contains(&name) && count_of(outcome, "calls") == 0 {
         return Some("no client made a call");
     }
     let is_unjudged =
