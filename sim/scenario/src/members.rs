@@ -20,6 +20,9 @@ pub struct Members {
     /// The number of further changes, which the seed chooses. With `chaos`, faults aim at them.
     #[serde(skip_serializing_if = "is_default")]
     pub random: u8,
+    /// Runs the variant of the system that can change its members, even without spares and changes. It can only be true.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub changeable: Option<bool>,
 }
 
 /// One change of the members. It is repeated until it is complete, until another one has won, or until the calm phase.
@@ -78,6 +81,10 @@ impl Members {
             let mistake = Mistake::new("workload.members.spares", message);
             return Err(vec![mistake.with_help("`cluster.nodes` counts members and spares")]);
         }
+        if members.changeable == Some(false) {
+            let mistake = Mistake::new("workload.members.changeable", "expected `true`");
+            return Err(vec![mistake.with_help("for fixed members, remove `workload.members`")]);
+        }
         Ok(members)
     }
 
@@ -135,7 +142,7 @@ impl Scenario {
     /// Returns true if the scenario has neither spares nor changes, even if it has the field `workload.members`.
     #[must_use]
     pub fn has_fixed_members(&self) -> bool {
-        is_default(&self.members())
+        is_default(&Members { changeable: None, ..self.members() })
     }
 
     /// Returns the members at the start: all nodes but the spares.
