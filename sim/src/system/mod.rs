@@ -26,7 +26,7 @@ use crate::scenario::{ChaosKind, Mistake, Scenario};
 pub use concat_names::concat_names;
 pub use disks_as_processes::DisksAsProcesses;
 use interregnum_core::{
-    DiskPlace, Explorable, Fingerprint, Machine, NodeSet, ProcessId, Span, WallTime,
+    DiskPlace, Explorable, Fingerprint, Machine, NodeId, NodeSet, ProcessId, Span, WallTime,
 };
 pub use membership::{ChangeRequest, Membership};
 pub use node_kind::NodeKind;
@@ -75,7 +75,7 @@ pub struct EndOfClaims {
 ///   [`listed_classes`](Self::listed_classes), [`service_faults`](Self::service_faults), [`seam_finder`](Self::seam_finder),
 ///   [`message_class`](Self::message_class), [`RECORD_KINDS`](Self::RECORD_KINDS), [`record_kind`](Self::record_kind),
 ///   [`SEAMS`](Self::SEAMS), [`seam`](Self::seam).
-/// - **The limits of claims:** [`chunk`](Self::chunk), [`holds_beyond`](Self::holds_beyond),
+/// - **The limits of claims:** [`chunk`](Self::chunk), [`may_decay`](Self::may_decay), [`holds_beyond`](Self::holds_beyond),
 ///   [`ends_claims`](Self::ends_claims), [`notes_settings`](Self::notes_settings).
 /// - **Planted bugs:** [`mutants`](Self::mutants), [`exempt`](Self::exempt), [`forged`](Self::forged).
 /// - **Settings:** [`vary`](Self::vary), [`unworkable_settings`](Self::unworkable_settings),
@@ -336,6 +336,12 @@ pub trait System: Send + Sync + 'static {
     /// Returns the chunk of data that the record at this place of a node's disk belongs to.
     fn chunk(&self, setup: &Setup<'_, Self>, place: DiskPlace) -> Chunk {
         Chunk::Identity
+    }
+
+    /// Returns false if the whole cluster depends on the record at this place of this node's disk. Random faults within the
+    /// limits then give it no rot and no bad sector, whatever its chunk. A power failure may still tear its write.
+    fn may_decay(&self, setup: &Setup<'_, Self>, node: NodeId, place: DiskPlace) -> bool {
+        true
     }
 
     /// Returns true if `property` must hold even though faults of the kinds `untolerated` went beyond what the system

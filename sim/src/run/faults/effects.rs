@@ -251,7 +251,10 @@ impl<S: System> Run<'_, S> {
             ratio: records.ratio,
         };
         let Self { plan, system, setup, cluster, timeline, .. } = self;
-        let may_damage = |node, at, _| plan.may_damage(fault, node, system.chunk(setup, at));
+        let may_damage = |node, at, _| {
+            let is_spared = plan.is_within_limits(fault) && !system.may_decay(setup, node, at);
+            !is_spared && plan.may_damage(fault, node, system.chunk(setup, at))
+        };
         for node in affected.nodes.iter() {
             let cause = DamageCause { fault, defect };
             cluster.damage_records(node, &selector, cause, &may_damage, &mut rng, timeline);

@@ -227,9 +227,14 @@ impl Plan {
     /// restricted. A fault that cuts the power does its damage by tearing a write.
     pub(crate) fn may_damage(&self, fault_index: u32, node: NodeId, chunk: Chunk) -> bool {
         let planned = self.faults.get(fault_index as usize);
-        let limits = planned.and_then(|planned| planned.fault.limits);
         let is_torn = planned.is_some_and(|planned| planned.fault.torn_write.is_some());
-        limits != Some(ChaosLimits::Tolerated) || self.damage_budget.allows(node, chunk, is_torn)
+        !self.is_within_limits(fault_index) || self.damage_budget.allows(node, chunk, is_torn)
+    }
+
+    /// Returns true for a random fault that must stay within what the system tolerates.
+    pub(crate) fn is_within_limits(&self, fault_index: u32) -> bool {
+        let planned = self.faults.get(fault_index as usize);
+        planned.and_then(|planned| planned.fault.limits) == Some(ChaosLimits::Tolerated)
     }
 
     /// Returns the ids of the properties that cannot fail the run: those that the system does not claim under these faults,
