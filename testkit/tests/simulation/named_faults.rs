@@ -67,6 +67,19 @@ fn the_named_faults_of_a_store_need_no_loss_and_its_stalls_need_no_faults() {
 }
 
 #[test]
+fn an_exact_list_gets_no_faults_of_the_store() {
+    let loaded = load("chaos", json!({ "for": "2s", "kinds": ["loss"], "exact": true })).unwrap();
+    let faults = (0..20).flat_map(|seed| loaded.prepared.explicit(seed).unwrap().faults);
+    assert_eq!(BTreeSet::from_iter(faults.map(|fault| fault.label())), ["loss"].into());
+}
+
+#[test]
+fn the_random_choices_show_a_named_kind() {
+    let outcome = with_kinds(&["lost-answer"]).prepared.run(1);
+    assert!(outcome.drawn.iter().any(|(name, _)| name == "lost-answer"));
+}
+
+#[test]
 fn a_written_plan_names_its_faults_and_repeats_the_run() {
     let random = with_kinds(&["lost-answer", "old-replies"]).prepared;
     let file = to_formatted_json(&random.explicit(1).unwrap());
