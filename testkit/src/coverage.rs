@@ -191,6 +191,9 @@ impl<'t> Coverage<'t> {
         if self.reads_wall_clock && !was_wrong {
             text += "  The wall clock was read, and was never set wrong. State what the protocol assumes with `assumes_clocks`.\n";
         }
+        if self.effects.get(SocketFault::NewAddress.class()) == Some(&0) {
+            text += "  `NewAddress` acts only at restarts, so it needs a fault such as `Crash` besides.\n";
+        }
         if *starved_count > 0 {
             text += &format!("  {starved_count} of these seeds have `{CLIENTS_NEVER_SERVED}`\n");
         }
