@@ -202,3 +202,21 @@ fn an_accusation_may_be_passed_on_late() {
         assert!(accused.exercised > 0, "{seed}");
     }
 }
+
+/// The log is slow to form an epoch, and a member restarts meanwhile. The director restarts too, so the epoch lasts until
+/// the ranks accuse that member.
+#[test]
+fn a_member_that_restarted_before_its_epoch_was_formed_may_be_accused() {
+    let crash = |at, target| json!({ "at": at, "for": "5ms", "crash": { "target": target } });
+    let faults = json!([
+        crash("4s", json!({ "node": 3, "part": "program" })),
+        { "at": "4050ms", "for": "250ms", "clog": { "only": { "class": "log" } } },
+        crash("4250ms", json!({ "node": 3 })),
+        crash("4250ms", json!("director")),
+    ]);
+    let mut job = scenario(4, faults);
+    job["settings"] = json!({ "ranks": 4, "keepers": 3, "elects_director": true });
+    for seed in 2..4 {
+        assert!(property(&held(&job, seed), "FS16").exercised > 1, "seed {seed}");
+    }
+}

@@ -17,7 +17,7 @@ use interregnum_core::consensus::LogEntry;
 use interregnum_core::paxos;
 use interregnum_core::paxos::{Body::Accept, Record::Accepted};
 use interregnum_core::recovery::{
-    Accusation, Command, Epoch, MANAGER, Message, Notice, Recovery, Timer,
+    Accusation, Command, Epoch, MANAGER, Message, NodeLife, Notice, Recovery, Timer,
 };
 use interregnum_core::starts::StartNumber;
 use interregnum_sim::prelude::*;
@@ -91,6 +91,11 @@ impl AccusationCheck {
             || self.lost_messages.explain_silence(node, listener, at)
     }
 
+    /// Returns true if the node of this member has started again, and so takes no part in the member's epoch.
+    fn has_restarted(&self, member: NodeLife) -> bool {
+        self.starts.get(&member.node) > Some(&member.start)
+    }
+
     /// Returns true if a fault explains that the current epoch is slow to begin. It depends on all its members, and on
     /// the keepers of the log. The log can do without a minority that was already away when it formed the epoch.
     fn explain_slow_start(&self, view: View<'_, Process>) -> bool {
@@ -129,7 +134,9 @@ impl AccusationCheck {
             let since = self.window_before(current.interval_starts[0]);
             (working, self.faults.have_hit(working, since))
         } else {
-            (roster.nodes(), self.explain_slow_start(view))
+            // A member may have restarted after the request for this epoch, but before the log formed it.
+            let lacks_member = roster.members().any(|member| self.has_restarted(member));
+            (roster.nodes(), lacks_member || self.explain_slow_start(view))
         };
         // A proxy accuses its own node if it does not know the nodes that it waits for.
         let awaited = if accused.contains(by) { needed } else { accused };
