@@ -220,3 +220,34 @@ fn a_member_that_restarted_before_its_epoch_was_formed_may_be_accused() {
         assert!(property(&held(&job, seed), "FS16").exercised > 1, "seed {seed}");
     }
 }
+
+/// The syncs end long after their fault. Only then can the log elect a leader.
+#[test]
+fn a_sync_that_outlasts_its_fault_explains_an_election() {
+    let slow = json!({ "target": "all", "extra": { "min": "8s", "mean": "8s" } });
+    let mut job = scenario(3, json!([{ "at": "2s", "for": "500ms", "slow_disk": slow }]));
+    job["settings"] = json!({ "ranks": 3 });
+    job["duration"] = json!("14s");
+    for seed in 0..4 {
+        assert_eq!(held(&job, seed).counts["epochs"], 2, "seed {seed}");
+    }
+}
+
+/// A service launches a proxy only after the end of the old one, of which it learns after all notices of that proxy.
+#[test]
+fn a_held_notice_does_not_block_a_healed_node() {
+    let hold = json!({
+        "target": { "node": 1 },
+        "ratio": "100%",
+        "extra": { "min": "100s", "mean": "100s" },
+        "only": { "links": "parts" },
+    });
+    let crash = json!({ "target": { "node": 0, "part": "program" } });
+    let faults = json!([
+        { "at": "2s", "for": "100ms", "hold": hold },
+        { "at": "3s", "for": "10ms", "crash": crash },
+    ]);
+    let mut job = scenario(3, faults);
+    job["settings"] = json!({ "ranks": 3 });
+    assert_eq!(property(&held(&job, 0), "FL1").exercised, 1);
+}
