@@ -7,7 +7,8 @@
 //! Such a stable period ends when a fault begins or ends, when a process crashes, starts, pauses or resumes, and when
 //! the network loses a message, call or disk request at random. Processes that the system itself stops and starts are no
 //! change. The period is judged only if all current faults have a constant effect: stopped or paused processes, cut
-//! links and wrong clocks.
+//! links and wrong clocks. A message or a sync that a fault has delayed may outlast the fault, so the period begins only
+//! after that delay.
 //!
 //! **Outages** begin when a client waits and end when a client is served. The wait for the first answer is not an
 //! outage, because the system may first have to elect a leader. Three cases are outages nevertheless: a start that
@@ -103,7 +104,7 @@ pub(crate) struct ServiceTracker<'r, M: Machine> {
     unstable_faults: BTreeSet<u32>,
     /// The processes that a fault or an error has stopped. Only their next start is a change.
     stopped: Vec<ProcessId>,
-    /// The time of the last change, which is the start of the present stable period.
+    /// The time of the last change, which is the start of the stable period. The end of a delay may lie in the future.
     last_changed_at: TrueTime,
     /// True if enough nodes can serve since `quorum_changed_at`. `None` if this was not yet computed.
     has_quorum: Option<bool>,
@@ -216,11 +217,11 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
     /// Begins a new stable period, because something has changed. The system gets the whole time for a recovery again,
     /// even for calls that were already waiting.
     #[inline]
-    pub(crate) const fn begin_stable_period(&mut self, now: TrueTime) {
-        self.last_changed_at = now;
+    pub(crate) fn begin_stable_period(&mut self, at: TrueTime) {
+        self.last_changed_at = self.last_changed_at.max(at);
         self.is_stable_period_counted = false;
         if self.waiting_unchanged_since.is_some() {
-            self.waiting_unchanged_since = Some(now);
+            self.waiting_unchanged_since = Some(self.last_changed_at);
         }
     }
 

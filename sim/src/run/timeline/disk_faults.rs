@@ -166,6 +166,11 @@ impl<M: Machine> Timeline<'_, M> {
             };
             cluster.record_fault_effect(fault);
         }
+        if let DiskDelay::For(extra) = delay
+            && extra > Span::ZERO
+        {
+            self.observers.service.begin_stable_period(self.now.after(extra));
+        }
         delay
     }
 }

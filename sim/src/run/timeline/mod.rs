@@ -215,6 +215,12 @@ impl<'r, M: Machine> Timeline<'r, M> {
                 None => cluster.record_fault_effect(fault.fault_index),
             }
         }
+        if let SendOutcome::Arrives { after: usual, .. } = without_faults
+            && let SendOutcome::Arrives { after, .. } = outcome
+            && after > usual
+        {
+            self.observers.service.begin_stable_period(self.now.after(after - usual));
+        }
         outcome
     }
 }
