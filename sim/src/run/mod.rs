@@ -244,7 +244,7 @@ impl<'r, S: System> Run<'r, S> {
         timeline.class_of = S::message_class;
         timeline.seam_of = system.seam_finder();
         timeline.has_local_calls = system.has_local_calls();
-        let ordered_links = || OrderedLinks::new(plan.calm_at, plan.network.delay.longest());
+        let ordered_links = || OrderedLinks::new(plan.network.delay.longest());
         timeline.ordered_links = system.has_ordered_links().then(ordered_links);
         Ok(Self {
             system,
@@ -340,9 +340,7 @@ impl<'r, S: System> Run<'r, S> {
         let start = self.timeline.time();
         self.plan.starts_at = Some(start);
         self.plan.calm_at = start.after(self.plan.calm_at.since(TrueTime::ZERO));
-        if let Some(links) = &mut self.timeline.ordered_links {
-            links.calm_at = self.plan.calm_at;
-        }
+        self.timeline.calm_at = self.plan.calm_at;
         for fault_index in self.view().order_of_faults() {
             let planned = &self.plan.faults[fault_index as usize];
             let begins_at = start.after(planned.fault.at.0);

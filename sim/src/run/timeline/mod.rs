@@ -42,6 +42,8 @@ use rerun::RerunState;
 pub(crate) struct Timeline<'r, M: Machine> {
     seed: u64,
     now: TrueTime,
+    /// The beginning of the calm phase, once the faults are scheduled.
+    pub(crate) calm_at: TrueTime,
     queue: Queue,
     pub(crate) observers: Observers<'r, M>,
     message_delay: DelayDistribution,
@@ -84,6 +86,7 @@ impl<'r, M: Machine> Timeline<'r, M> {
         Self {
             seed,
             now: TrueTime::ZERO,
+            calm_at: TrueTime::ZERO,
             queue: Queue::new(),
             observers,
             message_delay: DelayDistribution::new(&network.delay),
@@ -354,7 +357,7 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
         };
         let outcome = self.apply_link_faults(cluster, (from, to, payload), outcome);
         let Some(links) = &mut self.ordered_links else { return outcome };
-        links.keep_order((from, to), self.now, outcome)
+        links.keep_order((from, to), self.now, self.calm_at, outcome)
     }
 
     fn decide_notice_delivery(
@@ -366,7 +369,12 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
         if self.link_faults.is_empty() {
             return outcome;
         }
-        self.apply_link_faults(cluster, (from, to, Payload::Notice), outcome)
+        let mut outcome = self.apply_link_faults(cluster, (from, to, Payload::Notice), outcome);
+        if let SendOutcome::Arrives { after, .. } = &mut outcome {
+            // The end of a process is reported after its notices, so a late one would block a healed supervisor.
+            *after = self.calm_at.since(self.now).min(*after);
+        }
+        outcome
     }
 
     #[inline(always)]

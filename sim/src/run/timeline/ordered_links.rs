@@ -7,7 +7,6 @@ use litemap::LiteMap;
 
 #[derive(Debug)]
 pub(crate) struct OrderedLinks {
-    pub(crate) calm_at: TrueTime,
     /// The longest delay without faults.
     longest_delay: Span,
     /// The arrival of the last message, by the numbers of its sender and its receiver.
@@ -15,8 +14,8 @@ pub(crate) struct OrderedLinks {
 }
 
 impl OrderedLinks {
-    pub(crate) const fn new(calm_at: TrueTime, longest_delay: Span) -> Self {
-        Self { calm_at, longest_delay, last_arrivals: LiteMap::new_vec() }
+    pub(crate) const fn new(longest_delay: Span) -> Self {
+        Self { longest_delay, last_arrivals: LiteMap::new_vec() }
     }
 
     /// Delays a message until its predecessor has arrived. A duplicate arrives together with it.
@@ -24,11 +23,12 @@ impl OrderedLinks {
         &mut self,
         (from, to): (Endpoint, Endpoint),
         now: TrueTime,
+        calm_at: TrueTime,
         outcome: SendOutcome,
     ) -> SendOutcome {
         let SendOutcome::Arrives { after, duplicate_after } = outcome else { return outcome };
         // A delayed message blocks its link, and the calm phase promises links that work.
-        let latest = self.calm_at.max(now).after(self.longest_delay);
+        let latest = calm_at.max(now).after(self.longest_delay);
         let last = self.last_arrivals.entry((from.number, to.number)).or_insert(now);
         *last = now.after(after).min(latest).max(*last);
         let after = last.since(now);
