@@ -29,6 +29,10 @@ const EPISODES_PER_ACT: u64 = 12;
 /// faults with `expect.at_least`, and slow episodes give few.
 const MIN_FAULTS: (Span, usize) = (Span::secs(10), 36);
 
+/// The time after which lost messages, held messages and slow disks leave the background, unless half of the run is
+/// longer. They may exceed every timeout of a system, and then no episode meets a cluster that works.
+const HINDERED_TIME: Span = Span::secs(90);
+
 /// A name for reports, a weight, the kind of fault without which the episode is useless, and the episode.
 type Episode = (&'static str, usize, ChaosKind, fn(&mut Script<'_>));
 
@@ -127,9 +131,10 @@ fn random_longest_time(cluster: &ClusterInfo<'_>, rng: &mut SeededRng) -> Span {
     time.min(cluster.chaos_length.mul_div_floor(1, 4)).max(cluster.round_trip)
 }
 
-/// Adds faults that last for the whole run. Episodes alone miss bugs that need stale or repeated messages.
+/// Adds faults that last through many episodes. Episodes alone miss bugs that need stale or repeated messages.
 fn add_background(script: &mut Script<'_>) {
     let ClusterInfo { chaos_length, round_trip, client_count, .. } = *script.cluster;
+    let hindered_time = HINDERED_TIME.clamp(chaos_length.mul_div_floor(1, 2), chaos_length);
     if script.percent(40) {
         let percent = 10 * script.up_to(10);
         script.add(Fault::duplication(Target::All, percent), chaos_length);
@@ -140,7 +145,7 @@ fn add_background(script: &mut Script<'_>) {
     }
     if script.percent(12) {
         let loss = Fault::loss(Target::All, 10 * script.up_to(5));
-        script.add(only(loss, Some(LinkKind::Nodes), None), chaos_length);
+        script.add(only(loss, Some(LinkKind::Nodes), None), hindered_time);
     }
     if script.percent(33) {
         let spread = script.rng.log_uniform(round_trip.times(2), round_trip.times(64));
@@ -149,7 +154,7 @@ fn add_background(script: &mut Script<'_>) {
         if let Some(hold) = &mut hold.hold {
             hold.ratio = Ratio::ppm(100_000 * script.up_to(6));
         }
-        script.add(hold, chaos_length);
+        script.add(hold, hindered_time);
     }
     if script.percent(25) {
         // Much more can happen between a write and its sync.
@@ -158,7 +163,7 @@ fn add_background(script: &mut Script<'_>) {
         if let Some(slow) = &mut slow.slow_disk {
             slow.extra = extra;
         }
-        script.add(slow, chaos_length);
+        script.add(slow, hindered_time);
     }
     if script.percent(25) && (2..=16).contains(&client_count) {
         // With a single client, a wrong state lasts longer before it is overwritten.
@@ -224,6 +229,17 @@ mod tests {
             let min = if length >= MIN_FAULTS.0 { MIN_FAULTS.1 } else { 0 };
             assert!(runs.iter().all(|(faults, _)| (min..500).contains(&faults.len())));
             assert!(runs.iter().flat_map(|(faults, _)| faults).all(|fault| fault.at.0 < length));
+        }
+    }
+
+    #[test]
+    fn the_background_leaves_half_of_a_long_run_unhindered() {
+        for (seconds, hindered) in [(20, 20), (3_600, 1_800)] {
+            let cluster = cluster(ChaosKind::ALL, Span::millis(9), Span::secs(seconds));
+            let faults = (0..50).flat_map(|seed| draw(&cluster, seed).0);
+            let slow_disks = faults.filter(|fault| fault.slow_disk.is_some());
+            let longest = slow_disks.filter_map(|fault| fault.lasts).max().unwrap();
+            assert_eq!(longest.0, Span::secs(hindered));
         }
     }
 
