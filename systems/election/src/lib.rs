@@ -293,6 +293,15 @@ impl<S: SubstrateSystem> System for ElectionSystem<S> {
         S::chunk(substrate_setup(setup), place)
     }
 
+    /// Keeps one candidate and the resource. A single unreadable copy costs a node the number of its starts. And the budget
+    /// for damaged shared disks may also name the resource's node, which nothing can replace.
+    fn may_decay(&self, setup: &Setup<'_, Self>, node: NodeId, place: DiskPlace) -> bool {
+        if node != explore::resource(setup.scenario).node {
+            return true;
+        }
+        place.volume != Self::Process::VOLUME && S::damaged_copies(substrate_setup(setup)) == 0
+    }
+
     fn calm_bound(&self, setup: &Setup<'_, Self>) -> Span {
         service_bound(setup).max(steady_leader_bound(setup))
     }

@@ -2,7 +2,7 @@
 
 mod conditions;
 
-use crate::support::{decode, mistakes, run, scenario_of, with};
+use crate::support::{decode, from_file, held, mistakes, run, scenario_of, with};
 use interregnum_election::register;
 use serde_json::{Value, json};
 
@@ -24,6 +24,16 @@ fn mistakes_name_the_field() {
     ] {
         let mistakes = mistakes(&scenario(settings));
         assert!(mistakes.iter().any(|at| at == path), "{path}: {mistakes:?}");
+    }
+}
+
+#[test]
+fn tolerated_damage_leaves_a_candidate_and_the_resource() {
+    let swarm = from_file(include_str!("../../../scenarios/election/swarm-disk-paxos.json"));
+    // The first seed aims bad sectors at the numbers of starts of all nodes, and the second at both copies of the resource.
+    for seed in [0x8, 0x5a] {
+        let outcome = held(&swarm, seed);
+        assert!(outcome.counts.get("served").is_some_and(|served| *served > 0), "{seed}");
     }
 }
 
