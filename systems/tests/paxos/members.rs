@@ -1,6 +1,6 @@
 //! Tests of changes of members: the operator, its targets, the calm phase and the reduction.
 
-use crate::support::{decode, from_file, held, judged, prepare, scenario_of, with};
+use crate::support::{decode, from_file, held, judged, mistakes, prepare, scenario_of, with};
 use interregnum_sim::campaign::shrink::shrink_run;
 use interregnum_sim::registry::{Registry, load_scenario};
 use interregnum_sim::run::monitor::NoMonitor;
@@ -19,6 +19,19 @@ fn changing(changes: &Value, faults: &Value) -> Value {
 
 fn replacement() -> Value {
     json!({ "at": "1s", "add": 1, "remove": { "node": 0 } })
+}
+
+#[test]
+fn the_layer_for_changes_can_be_requested_without_a_change() {
+    let scenario = |members: Value| {
+        scenario_of("paxos", &json!({ "workload": { "members": members }, "duration": "1s" }))
+    };
+    let named = held(&scenario(json!({ "changeable": true })), 1);
+    assert_eq!(named.fingerprint, held(&scenario(json!({})), 1).fingerprint);
+    assert_eq!(
+        mistakes(&scenario(json!({ "changeable": false }))),
+        ["workload.members.changeable"]
+    );
 }
 
 #[test]
