@@ -6,10 +6,9 @@ use interregnum_core::leadership::{Epoch, RoleId};
 use interregnum_sim::check::{HolderTerm, RoleLane};
 use interregnum_sim::cluster::clock::TrueTime;
 use litemap::LiteMap;
-use std::collections::VecDeque;
 
-/// The number of terms kept for each role. Older terms are dropped.
-const MAX_TERMS_PER_ROLE: usize = 2_000;
+/// The number of latest terms of a role among which an open one is sought, so that long runs do not slow down.
+const SEARCHED_TERMS: usize = 2_000;
 
 /// The reason why a client's term ended.
 #[derive(Clone, Copy, Debug)]
@@ -60,7 +59,7 @@ impl EndReason {
 /// The terms of all roles.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LeaderTerms {
-    terms: LiteMap<RoleId, VecDeque<RoleTerm>>,
+    terms: LiteMap<RoleId, Vec<RoleTerm>>,
     /// The latest election of each role, until the elected client hears of it.
     unheard_elections: LiteMap<RoleId, RoleTerm>,
 }
@@ -82,7 +81,7 @@ impl LeaderTerms {
         epoch: Epoch,
         at: TrueTime,
     ) {
-        let last_led = self.terms.get(&role).and_then(|terms| terms.back()).map(|last| last.epoch);
+        let last_led = self.terms.get(&role).and_then(|terms| terms.last()).map(|last| last.epoch);
         let last = last_led.max(self.unheard_elections.get(&role).map(|election| election.epoch));
         if last < Some(epoch) {
             self.close_unheard_election(role);
@@ -119,11 +118,7 @@ impl LeaderTerms {
     }
 
     fn push(&mut self, role: RoleId, term: RoleTerm) {
-        let terms = self.terms.entry(role).or_default();
-        if terms.len() == MAX_TERMS_PER_ROLE {
-            terms.pop_front();
-        }
-        terms.push_back(term);
+        self.terms.entry(role).or_default().push(term);
     }
 
     /// Records that a client's term has ended.
@@ -133,9 +128,10 @@ impl LeaderTerms {
         at: TrueTime,
         reason: EndReason,
     ) {
-        let terms = self.terms.get_mut(&role).into_iter().flatten();
-        let mut open = terms.filter(|term| term.client == client && term.ended.is_none());
-        if let Some(term) = open.next() {
+        let Some(terms) = self.terms.get_mut(&role) else { return };
+        let first = terms.len().saturating_sub(SEARCHED_TERMS);
+        let is_open = |term: &&mut RoleTerm| term.client == client && term.ended.is_none();
+        if let Some(term) = terms[first..].iter_mut().find(is_open) {
             term.ended = Some((at.max(term.began_at), reason));
         }
     }
@@ -146,7 +142,7 @@ impl LeaderTerms {
             from_ns: term.began_at.0,
             ended: term.ended.map(|(at, reason)| (at.0, reason.label().to_owned())),
         };
-        let to_lane = |(role, terms): (&RoleId, &VecDeque<RoleTerm>)| RoleLane {
+        let to_lane = |(role, terms): (&RoleId, &Vec<RoleTerm>)| RoleLane {
             name: role.to_string(),
             verb: "led".to_owned(),
             terms: terms.iter().chain(self.unheard_elections.get(role)).map(to_term).collect(),
