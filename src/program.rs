@@ -5,6 +5,7 @@ use interregnum_core::Fingerprint;
 use interregnum_reports::{ScenarioInfo, shell_quoted};
 use interregnum_sim::campaign::SimulatorFailure;
 use interregnum_sim::registry::{AnySystem, LoadedScenario, Registry};
+use interregnum_sim::scenario::replay_hash;
 use std::fmt::Display;
 use std::path::Path;
 
@@ -106,7 +107,7 @@ impl Program {
     ) -> String {
         let Self { command, version, .. } = self;
         let file = shell_quoted(path);
-        let hash = &loaded.hash.to_string()[..HASH_DIGITS];
+        let hash = &replay_hash(&loaded.scenario).to_string()[..HASH_DIGITS];
         let expected = fingerprint.map_or(String::new(), |it| format!(" --fingerprint {it}"));
         format!(
             "{command} replay {file} --seed {seed:#x}{expected} --of {version} --scenario {hash}"

@@ -22,6 +22,7 @@ use interregnum_sim::run::monitor::{Cancelled, Monitor};
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::panics::describe_panic;
 use interregnum_sim::run::verdict::{Verdict, judge};
+use interregnum_sim::scenario::replay_hash;
 use serde::Serialize;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -158,9 +159,12 @@ fn reason_to_refuse(
             args.path.display()
         )]);
     }
-    let hash = loaded.hash.to_string();
-    let expected_hash =
-        args.scenario.as_ref().filter(|digits| !hash.starts_with(digits.as_str()))?;
+    let hash = replay_hash(&loaded.scenario).to_string();
+    let expected_hash = args.scenario.as_deref()?;
+    // Stored results, and the lines of earlier releases, have the plain hash.
+    if hash.starts_with(expected_hash) || loaded.hash.to_string().starts_with(expected_hash) {
+        return None;
+    }
     let path = args.path.display();
     let hash = &hash[..expected_hash.len()];
     Some(vec![
