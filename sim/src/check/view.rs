@@ -157,6 +157,13 @@ impl<'a, M: Machine> View<'a, M> {
             && !number_places.iter().any(|place| self.is_unreadable(node, *place))
     }
 
+    /// Returns the present time, or the later one until which slow disks delay the operations that have begun. Such a delay
+    /// may outlast its fault. The calm phase ends it earlier on the healed nodes.
+    #[must_use]
+    pub fn disks_late_until(self) -> TrueTime {
+        self.cluster.hardware().disks_late_until().max(self.now)
+    }
+
     /// Returns true if the disk of `node` was ever replaced by a blank one.
     #[must_use]
     pub fn had_disk_replaced(self, node: NodeId) -> bool {
@@ -200,6 +207,7 @@ trait Hardware {
     fn is_paused(&self, process: ProcessId) -> bool;
     fn is_stopped(&self, process: ProcessId) -> bool;
     fn start_count(&self, process: ProcessId) -> u32;
+    fn disks_late_until(&self) -> TrueTime;
     fn had_disk_replaced(&self, node: NodeId) -> bool;
     fn is_disk_up(&self, disk: NodeId) -> bool;
     fn is_connected(&self, from: NodeId, to: NodeId) -> bool;
@@ -225,6 +233,10 @@ impl<M: Machine> Hardware for Cluster<M> {
 
     fn start_count(&self, process: ProcessId) -> u32 {
         self.process(process).map_or(0, |process| process.life)
+    }
+
+    fn disks_late_until(&self) -> TrueTime {
+        self.disks_late_until
     }
 
     fn had_disk_replaced(&self, node: NodeId) -> bool {

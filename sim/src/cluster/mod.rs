@@ -195,6 +195,8 @@ pub struct Cluster<M: Machine> {
     loaded_nodes: Vec<load::LoadedNode>,
     /// True while observers see a call that the network loses.
     pub(crate) is_call_lost: bool,
+    /// The end of the last delay that a slow disk has given to an operation.
+    pub(crate) disks_late_until: clock::TrueTime,
     /// Faults that wait for a seam, and those that have reached one.
     seam_watches: VecDeque<SeamWatch>,
     reached_seams: VecDeque<ReachedSeam>,
@@ -298,6 +300,7 @@ impl<M: Machine> Cluster<M> {
             power_failures: Vec::new(),
             loaded_nodes: Vec::new(),
             is_call_lost: false,
+            disks_late_until: clock::TrueTime::ZERO,
             seam_watches: VecDeque::new(),
             reached_seams: VecDeque::new(),
             fault_effects: vec![FaultEffects::default(); fault_count],

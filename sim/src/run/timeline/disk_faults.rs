@@ -170,6 +170,7 @@ impl<M: Machine> Timeline<'_, M> {
             && extra > Span::ZERO
         {
             self.observers.service.begin_stable_period(self.now.after(extra));
+            cluster.disks_late_until = cluster.disks_late_until.max(self.now.after(extra));
         }
         delay
     }
