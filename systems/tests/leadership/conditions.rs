@@ -74,6 +74,18 @@ fn a_request_may_wait_for_the_log_to_repeat_a_lost_message() {
 }
 
 #[test]
+fn a_sync_that_outlasts_its_fault_is_not_blamed_on_the_service() {
+    let slow_disk = json!({ "target": "all", "extra": constant("30s") });
+    let fields = json!({
+        "cluster": { "nodes": 3 },
+        "workload": { "users": 1, "pause": "200ms", "priorities": 3, "leaves": "20%" },
+        "faults": [{ "at": "2s", "for": "1s", "slow_disk": slow_disk }],
+        "duration": "40s",
+    });
+    assert_holds(&fields, 0..1);
+}
+
+#[test]
 fn users_act_on_a_slow_network() {
     let fields = json!({ "network": { "delay": constant("300ms") }, "duration": "30s" });
     let outcome = held(&scenario(&fields), 0);

@@ -183,7 +183,7 @@ impl CheckRule<Process> for StoreDiskCheck {
             }
             Event::Durable { .. } | Event::Erased { .. } => self.on_disk_change(event, judge),
             Event::Sent { .. } | Event::Delivered { .. } => {}
-            _ if !self.healthy.follow(event, view.now()) => {}
+            _ if !self.healthy.follow(event, view) => {}
             _ => {
                 self.met_deadlines.clear();
                 if let Event::Crashed { process, .. }

@@ -40,7 +40,7 @@ pub(crate) struct HealthyNodes {
     varying_faults: Vec<u32>,
     /// True if the network loses more than [`MAX_HEALTHY_LOSS`] until the calm phase.
     is_network_lossy: bool,
-    /// The time of the last change. In the calm phase, which follows the faults, this is its beginning.
+    /// The time of the last change, or the end of a sync that outlasts its fault. In the calm phase, this is its beginning.
     unchanged_since: TrueTime,
     /// The healed nodes. `None` before the calm phase.
     pub(crate) healed: Option<NodeSet>,
@@ -55,7 +55,7 @@ impl HealthyNodes {
     }
 
     /// Handles one of the [`CHANGES`]. Returns false if it has changed nothing.
-    pub(crate) fn follow(&mut self, event: &Event<'_, Process>, now: TrueTime) -> bool {
+    pub(crate) fn follow(&mut self, event: &Event<'_, Process>, view: View<'_, Process>) -> bool {
         match event {
             Event::Written { .. } if !self.members.follow(event) => return false,
             Event::FaultBegan { index, kind, .. } if !CONSTANT_FAULTS.contains(kind) => {
@@ -65,14 +65,14 @@ impl HealthyNodes {
             // The calm phase ends all faults whose effect is not constant.
             Event::Calm { core } => {
                 self.healed = Some(*core);
-                self.unchanged_since = now;
+                self.unchanged_since = view.now();
                 self.varying_faults.clear();
             }
             _ => {}
         }
         self.nodes = None;
         if self.healed.is_none() {
-            self.unchanged_since = now;
+            self.unchanged_since = view.disks_late_until();
         }
         true
     }

@@ -57,7 +57,7 @@ impl ServiceRestarts {
             }
             _ => self.stopped = None,
         }
-        self.last_change_at = now;
+        self.last_change_at = view.disks_late_until();
     }
 
     /// Returns true if the service of this node was the last one to restart, and nothing else has changed since.

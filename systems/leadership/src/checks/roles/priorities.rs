@@ -196,7 +196,7 @@ impl CheckRule<Process> for PriorityCheck {
             }
             Event::Crashed { process, .. } | Event::Halted { process, .. } => {
                 self.requests.retain(|(_, client), _| *client != process);
-                self.quiet_since = now;
+                self.quiet_since = view.disks_late_until();
             }
             Event::FaultBegan { index, kind: "crash" | "power_loss" | "pause", nodes } => {
                 self.faults.insert(index, nodes);
@@ -204,7 +204,7 @@ impl CheckRule<Process> for PriorityCheck {
             Event::FaultBegan { index, .. } => drop(self.faults.insert(index, view.nodes())),
             Event::FaultEnded { index, .. } => {
                 self.faults.remove(&index);
-                self.quiet_since = now;
+                self.quiet_since = view.disks_late_until();
             }
             Event::Calm { core } => {
                 self.stays_faulty = !self.members.nodes.is_subset(core) || self.is_disturbed();
@@ -212,7 +212,7 @@ impl CheckRule<Process> for PriorityCheck {
                     self.quiet_since = now;
                 }
             }
-            _ if self.members.follow(event) => self.quiet_since = now,
+            _ if self.members.follow(event) => self.quiet_since = view.disks_late_until(),
             _ => {}
         }
     }

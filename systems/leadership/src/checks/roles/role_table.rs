@@ -499,7 +499,7 @@ impl CheckRule<Process> for RoleTableCheck {
                     self.left_at.insert((*role, self.client_of(process)), view.now());
                 }
             }
-            _ if !CHANGES.contains(event.kind()) || !self.healthy.follow(event, view.now()) => {}
+            _ if !CHANGES.contains(event.kind()) || !self.healthy.follow(event, view) => {}
             _ => {
                 if let Event::Written { .. } = event {
                     // The members have changed.
