@@ -36,7 +36,8 @@ const PORT_RANGE: std::ops::Range<u16> = 10_000..32_000;
 /// recordings then no longer fit. `regent export` writes this number, too.
 ///
 /// Revision 1: the service of `leadership` keeps the changes for which its log has no room.
-const PROTOCOL_REVISION: u32 = 1;
+/// Revision 2: it keeps only the latest wish of each client among them.
+const PROTOCOL_REVISION: u32 = 2;
 
 /// The content of `cluster.json`.
 #[derive(Serialize, Deserialize)]
