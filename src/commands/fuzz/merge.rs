@@ -104,7 +104,11 @@ fn remove_other_campaigns(
         journal.and_then(|journal| journal.modified()).ok()
     };
     let started_at = |path: &Path| schedules.get(&path.display().to_string())?.started_at;
-    let kept = parts.iter().max_by_key(|(path, _)| (started_at(path), written_at(path)));
+    // Journals of earlier versions have no start, and a copy changes the times of their files.
+    let part_count = |wanted| parts.iter().filter(|(_, part)| identity(part) == wanted).count();
+    let kept = parts.iter().max_by_key(|(path, part)| {
+        (started_at(path), part_count(identity(part)), written_at(path))
+    });
     let kept = kept.map(|(_, part)| identity(part));
     let others = parts.extract_if(.., |(_, part)| Some(identity(part)) != kept);
     others.map(|(path, _)| path).collect()
