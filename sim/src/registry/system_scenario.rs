@@ -299,6 +299,7 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
         let lists_probes = self.system.probes(&self.setup()).is_some();
         warnings.extend(warnings::idle_limits(&self.scenario, lists_probes));
         let roles = self.system.target_words();
+        warnings.extend(warnings::overlapping_targets(&self.scenario, roles));
         warnings.extend(warnings::ineffective_faults(&self.scenario, roles, &|| {
             self.reads_wall_clock()
         }));

@@ -102,6 +102,40 @@ fn oversized_faults(scenario: &Scenario) -> Vec<Mistake> {
     oversized.map(|warning| warning.with_help("raise `cluster.nodes`")).collect()
 }
 
+/// Warns about lists in which a random choice may take the node of a later target. Stored runs depend on the order of a list,
+/// so the simulator keeps it.
+pub(super) fn overlapping_targets(scenario: &Scenario, roles: &[&str]) -> Vec<Mistake> {
+    use Target::{Any, Majority, Minority, Random, Together};
+    let is_random = |target: &Target| matches!(target, Random(_) | Majority | Minority);
+    let may_be_taken = |target: &Target| {
+        !is_random(target)
+            && !matches!(target, Target::OtherThan { .. })
+            && target.as_client(roles).is_none()
+    };
+    let may_overlap = |target: &Target| {
+        let Together(list) = target else { return false };
+        let is_fixed_node = |target: &Target| {
+            matches!(
+                target,
+                Target::Node { .. } | Target::Nodes(_) | Target::Group(_) | Target::Fault(_)
+            )
+        };
+        list.iter().skip_while(|it| !is_random(it)).any(may_be_taken)
+            || list.iter().skip_while(|it| !matches!(it, Any { .. })).any(is_fixed_node)
+    };
+    let mut warnings = Vec::new();
+    for (index, fault) in scenario.faults.iter().enumerate() {
+        if fault.dice.is_none() && fault.targets().into_iter().any(may_overlap) {
+            let message = "a random choice may take the same node as a later target of its list";
+            warnings.push(
+                Mistake::new(format!("faults[{index}]"), message)
+                    .with_help("put random choices last"),
+            );
+        }
+    }
+    warnings
+}
+
 /// Warns about limits that may be unable to fail.
 pub(super) fn idle_limits(scenario: &Scenario, lists_probes: bool) -> Vec<Mistake> {
     let expect = &scenario.expect;

@@ -283,16 +283,6 @@ fn overlapping_faults_of_one_process_do_not_end_each_other() {
 }
 
 #[test]
-fn a_random_target_avoids_the_targets_that_are_listed_after_it() {
-    for nodes in [[0, 1], [1, 2], [0, 2]] {
-        let target = json!([{ "random": 1 }, { "nodes": nodes }]);
-        let (outcome, _) =
-            run_with(json!([{ "at": "1s", "for": "1s", "crash": { "target": target } }]));
-        assert_eq!(outcome.scripted[0].whom, "n0, n1, n2");
-    }
-}
-
-#[test]
 fn the_partition_of_a_client_is_shown_as_a_partition() {
     let (outcome, _) =
         run_with(json!([{ "at": "1s", "for": "1s", "partition": { "isolate": { "client": 0 } } }]));
@@ -309,4 +299,15 @@ fn a_fault_can_wait_for_a_first_start() {
         assert!(!between(&lines, &["crashed"], [0, 1]).is_empty(), "{side}");
         assert!(!between(&lines, &["booted"], [1_000, 1_100]).is_empty(), "{side}");
     }
+}
+
+#[test]
+fn a_random_target_before_a_fixed_one_gets_a_warning() {
+    let warning_count = |target: Value| {
+        let mut scenario = base_scenario();
+        scenario["faults"] = json!([{ "at": "1s", "crash": { "target": target } }]);
+        prepare(false, scenario).warnings().len()
+    };
+    assert_eq!(warning_count(json!([{ "random": 1 }, { "node": 0 }])), 1);
+    assert_eq!(warning_count(json!([{ "node": 0 }, { "random": 1 }])), 0);
 }

@@ -8,7 +8,7 @@ use crate::cluster::rng::SeededRng;
 use crate::run::plan::random_nodes;
 use crate::run::timeline::LinkEnds;
 use crate::run::view::RunView;
-use crate::scenario::{FileTarget, Members, Target, split_role_and_part};
+use crate::scenario::{FileTarget, Target, split_role_and_part};
 use interregnum_core::{NodeId, NodeSet, ProcessId};
 
 /// The processes, nodes and links that a fault hits. A shared disk is a node without processes.
@@ -106,8 +106,6 @@ impl RunView<'_> {
 
     fn resolve_together(&self, targets: &[Target], rng: &mut SeededRng) -> ResolvedTarget {
         let mut combined = ResolvedTarget::default();
-        let mut targets = Vec::from_iter(targets);
-        targets.sort_by_key(|target| freedom_of_choice(target));
         for target in targets {
             let added = self.resolve_excluding(target, &combined, rng);
             combined.nodes = combined.nodes.union(added.nodes);
@@ -205,24 +203,6 @@ impl RunView<'_> {
         let nodes = ids.iter().map(|id| id.node).collect();
         let process_indices = ids.iter().filter_map(|id| self.cluster.process_index(*id)).collect();
         ResolvedTarget { process_indices, nodes, ..ResolvedTarget::default() }
-    }
-}
-
-/// Ranks the targets of a list. Those with less choice are resolved first, so that the others can avoid their nodes.
-fn freedom_of_choice(target: &Target) -> u8 {
-    match target {
-        Target::All
-        | Target::Group(_)
-        | Target::Nodes(_)
-        | Target::Node { .. }
-        | Target::Fault(_)
-        | Target::Named(_)
-        | Target::Asked(..)
-        | Target::Together(_) => 0,
-        // Episodes list an added node after a random member, and stored runs depend on that order.
-        Target::Any { word, .. } if word != Members::ADDED => 1,
-        Target::OtherThan { .. } => 2,
-        Target::Any { .. } | Target::Majority | Target::Minority | Target::Random(_) => 3,
     }
 }
 
