@@ -111,6 +111,12 @@ fn the_hash_of_a_replay_covers_the_expected_property_and_the_bounds_of_a_history
 }
 
 #[test]
+fn exact_kinds_must_be_listed() {
+    let found = mistakes(&VALID.replace(r#""kinds": ["crash", "power-loss"]"#, r#""exact": true"#));
+    assert!(found[0].contains("chaos.exact: no kinds are listed"), "{found:?}");
+}
+
+#[test]
 fn wrong_fields() {
     assert_mistakes(&[
         (

@@ -130,7 +130,16 @@ impl ScenarioChecker<'_> {
     }
 
     fn check_random_kinds(&mut self) {
-        let Some(kinds) = self.scenario.random_kinds() else { return };
+        let Some(kinds) = self.scenario.random_kinds() else {
+            if self.scenario.has_exact_kinds() {
+                self.add_with_help(
+                    "chaos.exact",
+                    "no kinds are listed",
+                    "add `kinds`, or leave it out",
+                );
+            }
+            return;
+        };
         if kinds.is_empty() {
             let help = "leave out this field to choose from all kinds";
             self.add_with_help("chaos.kinds", "the list of kinds is empty", help);
