@@ -19,6 +19,8 @@ pub(crate) struct Stalls<M> {
     /// False if the test itself lists the nodes to heal, so that no other set of nodes has to serve.
     applies: bool,
     has_served: bool,
+    /// The ids of the present faults. Without any, healing changes nothing, and a refusal may be the right answer.
+    faults: BTreeSet<u32>,
     clock_faults: BTreeSet<u32>,
     last_call_at: TrueTime,
     /// The time of the first call since the last result or change.
@@ -38,6 +40,7 @@ impl<M: Machine> Stalls<M> {
             readiness,
             applies,
             has_served: false,
+            faults: BTreeSet::new(),
             clock_faults: BTreeSet::new(),
             last_call_at: TrueTime::ZERO,
             waiting_since: None,
@@ -54,7 +57,8 @@ impl<M: Machine> Stalls<M> {
         let limit = self.limit;
         let were_idle = now.since(self.last_call_at) > limit;
         self.last_call_at = now;
-        if were_idle || !self.clock_faults.is_empty() || self.is_recovering(view) {
+        let has_judged_faults = !self.faults.is_empty() && self.clock_faults.is_empty();
+        if were_idle || !has_judged_faults || self.is_recovering(view) {
             self.waiting_since = None;
             return;
         }
@@ -83,12 +87,14 @@ impl<M: Machine> Check<M> for Stalls<M> {
                 self.waiting_since = None;
             }
             Event::FaultBegan { index, kind, .. } => {
+                self.faults.insert(index);
                 if kind == ChaosKind::ClockRate.field() || kind == ChaosKind::ClockStep.field() {
                     self.clock_faults.insert(index);
                 }
                 self.waiting_since = None;
             }
             Event::FaultEnded { index, .. } => {
+                self.faults.remove(&index);
                 self.clock_faults.remove(&index);
                 self.waiting_since = None;
             }

@@ -127,6 +127,13 @@ fn clients_must_be_served_while_the_faults_do_not_change() {
     three(answer::<1>).needs_all_nodes().assert_holds(0..5);
     three(answer::<1>).ready_when(|_| false).assert_holds(0..5);
     three(answer::<1>).edit_scenario(|it| it.calm.healed = Some(vec![0, 1])).assert_holds(0..5);
+    let rests: Script = |node, input, cx| {
+        if !(10..90).contains(&node.number) {
+            answer::<1>(node, input, cx);
+        }
+    };
+    let without_faults = simulation(1, rests).clients(2, |_| ()).random_faults([]);
+    without_faults.serves_within(Span::secs(1)).assert_holds(0..5);
     let script: Script = answer::<1>;
     let front = Simulation::<Node>::of_kind("front", 1, move |_, _| script);
     without_first_node(front.kind::<Node>("back", 3, move |_, _| script)).assert_holds(0..5);
