@@ -4,6 +4,7 @@ use crate::c_library::direct_calls;
 use crate::c_library::processes::end_with;
 use crate::c_library::signals::watch_fatal_signals;
 use crate::c_library::threads::lend_to_new_thread;
+use crate::notes::Note;
 use crate::packet::{Content, Packet};
 use crate::run::{self, Cleanup, Purpose, Run};
 use crate::{cleanup, log_records, panics, spans, world};
@@ -21,11 +22,14 @@ use std::{env, panic, thread};
 /// That of a main thread. Futures are large without optimisation.
 const STACK_BYTES: usize = 8 << 20;
 
+/// The panic that has ended a run, until it is passed on.
+type Refusal = Mutex<Option<Box<dyn Any + Send>>>;
+
 #[derive(Debug)]
 pub(crate) struct Linux {
     test: String,
     /// It is set by the rehearsal of seed 0, which comes before that of the first seed.
-    refusal_of_seed_0: OnceLock<Mutex<Option<Box<dyn Any + Send>>>>,
+    refusal_of_seed_0: OnceLock<Option<Refusal>>,
     rehearsal: Once,
     printed_run: PrintedRun,
     /// False once a destructor could not end. Each such destructor costs a thread, so later runs leak their memory instead.
@@ -51,6 +55,9 @@ impl Linux {
             log_records::enable();
         });
         let run = Run::new(self.replay_lines(seed), purpose);
+        if let Some(Some(_)) = self.refusal_of_seed_0.get() {
+            run.notes().insert(Note::RefusedRehearsal);
+        }
         let own_run = Arc::clone(&run);
         let work = move || {
             run::replace(Some(own_run));
@@ -137,11 +144,13 @@ impl OperatingSystem<Packet> for Linux {
                 self.rehearsal.call_once(|| ());
             }
             let work = || self.in_new_thread(seed, Purpose::Rehearsal, rehearse);
-            let panic = panic::catch_unwind(panic::AssertUnwindSafe(work)).err();
-            Mutex::new(panic)
+            let panic = panic::catch_unwind(panic::AssertUnwindSafe(work)).err()?;
+            Some(Mutex::new(Some(panic)))
         });
         // The code that sets a `static` is refused only once. But seed 0 must not end a test that has only other seeds.
-        if seed == 0 {
+        if seed == 0
+            && let Some(refusal) = refusal
+        {
             let panic = refusal.lock().unwrap_or_else(PoisonError::into_inner).take();
             if let Some(panic) = panic {
                 panic::resume_unwind(panic);

@@ -7,6 +7,9 @@ use interregnum_sim::prelude::{Check, Event, EventKinds, PropertyCounts, Report,
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Note {
     LookUpInPartition,
+    RefusedRehearsal,
+    #[cfg(tokio_unstable)]
+    UncertainPanic,
     #[cfg(tokio_unstable)]
     JobsInOrder,
 }
@@ -14,6 +17,11 @@ pub(crate) enum Note {
 impl Note {
     const fn text(self) -> &'static str {
         match self {
+            Self::RefusedRehearsal => {
+                "the rehearsal that sets the statics ended with an error; INTERREGNUM_SEED=0 shows it"
+            }
+            #[cfg(tokio_unstable)]
+            Self::UncertainPanic => "a panic was caught, either by the program or by tokio",
             Self::LookUpInPartition => {
                 "a look-up succeeded despite a partition, because no time passes while a node repeats it without `.await`; \
                  use `tokio::net::lookup_host`"

@@ -118,10 +118,14 @@ pub(crate) fn end_task(world: &mut World, task: task::Id) {
     }
 }
 
-/// Handles the end of a poll. A task that has not ended has caught its own panic. Tokio has hidden any other panic.
+/// Handles the end of a poll. A task that has not ended has caught its own panic. Other panics come from unused results.
 #[cfg(tokio_unstable)]
 pub(crate) fn end_poll(world: &mut World, task: task::Id) {
     take_note(world, Some(task));
+    // Tokio has one catcher around the poll, and one around a destructor. A third is the program's, inside or outside of that.
+    while world.panics.pop_if(|panic| panic.catcher_count > count_catchers() + 2).is_some() {
+        world.run.notes().insert(crate::notes::Note::UncertainPanic);
+    }
     fail_if_any(world);
 }
 

@@ -31,6 +31,13 @@ pub(crate) fn watch_thread() {
         code_of_library()
     });
     if let Some(library) = &*LIBRARY {
+        // Libraries start threads with all signals blocked, and a blocked `SIGSYS` would end the process.
+        // SAFETY: Zeros are an empty set, which outlives both calls.
+        unsafe {
+            let mut signals: sigset_t = mem::zeroed();
+            sigaddset(&raw mut signals, SIGSYS);
+            pthread_sigmask(SIG_UNBLOCK, &raw const signals, ptr::null_mut());
+        }
         let switch = IS_DIVERTED.with(Cell::as_ptr);
         // SAFETY: The switch lives as long as the thread, and the handler is installed.
         unsafe { prctl(SET_DISPATCH, DISPATCH_ON, library.start, library.len(), switch) };

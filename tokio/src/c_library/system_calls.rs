@@ -4,7 +4,7 @@ use super::clocks::{self, refuse_sleep};
 use super::files::{check_access, opens_for_change, refuse_change};
 use super::processes::{refuse_child, refuse_exec, refuse_exit};
 use super::signals::refuse_signal;
-use super::{random, refuse, waits};
+use super::{in_node, random, refuse, waits};
 use interregnum_net::SIMULATED;
 use libc::*;
 use std::ptr;
@@ -58,11 +58,13 @@ unsafe fn check_call(number: c_long, [a, b, c]: [usize; 3]) -> Option<c_int> {
         SYS_exit_group => refuse_exit("exit_group").map(|()| 0),
         SYS_kill | SYS_pidfd_send_signal => refuse_signal(lower_half(b)),
         SYS_nanosleep | SYS_clock_nanosleep => refuse_sleep(),
+        // Programs that ask for it fall back on `epoll`, as they do on a kernel without it.
+        SYS_io_uring_setup => in_node(|_| Err(ENOSYS.into())),
         SYS_write | SYS_writev if lower_half(a) > STDERR_FILENO => refuse_bypass(),
         SYS_socket | SYS_bind | SYS_connect | SYS_listen | SYS_accept | SYS_accept4
         | SYS_shutdown | SYS_sendto | SYS_sendmsg | SYS_sendmmsg | SYS_splice | SYS_ppoll
-        | SYS_epoll_create1 | SYS_eventfd2 | SYS_timerfd_create | SYS_io_uring_setup
-        | SYS_io_uring_enter | SYS_io_submit | SYS_chdir | SYS_fchdir => refuse_bypass(),
+        | SYS_epoll_create1 | SYS_eventfd2 | SYS_timerfd_create | SYS_io_uring_enter
+        | SYS_io_submit | SYS_chdir | SYS_fchdir => refuse_bypass(),
         SYS_read | SYS_readv | SYS_recvfrom | SYS_recvmsg | SYS_recvmmsg | SYS_getsockopt
         | SYS_setsockopt | SYS_getsockname | SYS_getpeername | SYS_ioctl | SYS_fcntl
         | SYS_close

@@ -52,8 +52,14 @@ fn rare_functions_change_nothing_either() {
         // SAFETY: Both texts end with a zero, and the value is empty.
         unsafe { libc::setxattr(PATH, c"user.a".as_ptr(), std::ptr::null(), 0, 0) }
     });
-    // SAFETY: The kernel would reject a ring without entries.
-    refused("directly", async || unsafe { libc::syscall(libc::SYS_io_uring_setup, 0, 0_usize) });
+    // SAFETY: The kernel would reject a socket without a family.
+    refused("directly", async || unsafe { libc::syscall(libc::SYS_socket, 0, 0, 0) });
+    let asks_for_ring = async |node| {
+        // SAFETY: The kernel would reject a ring without entries.
+        unsafe { libc::syscall(libc::SYS_io_uring_setup, 0, 0_usize) };
+        see(node, io::Error::last_os_error().kind());
+    };
+    seeing(1, asks_for_ring, &["Unsupported"]).assert_holds(0..1);
     if cfg!(target_arch = "x86_64") {
         // SAFETY: The path ends with a zero, and the list with null.
         let execute = || unsafe { libc::execl(PATH, PATH, std::ptr::null::<u8>()) };

@@ -56,6 +56,21 @@ fn a_panic_in_the_destructor_of_an_unused_result_fails_the_run() {
 }
 
 #[test]
+fn the_destructor_of_an_unused_result_may_catch_its_own_panic() {
+    as_in_a_real_runtime(async || {
+        let task = tokio::spawn(async { OnDrop(|| _ = catches()) });
+        sleep(1).await;
+        drop(task);
+    });
+}
+
+#[test]
+fn a_panic_that_a_thread_catches_and_resumes_fails_the_run() {
+    let main = async |_| drop(std::thread::spawn(|| std::thread::scope(|_| panic!("lost"))));
+    failure(seeing(1, main, &[]), &["n0: lost"]);
+}
+
+#[test]
 fn a_panic_after_a_caught_one_fails_the_run() {
     let main = async |_| assert!(!catches(), "the second");
     failure(seeing(1, main, &[]), &["n0: the second"]);
