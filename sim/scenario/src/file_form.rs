@@ -46,7 +46,7 @@ pub(crate) struct ScenarioInFile<F> {
     #[serde(default)]
     network: Network,
     #[serde(default)]
-    disks: Disks,
+    disks: Option<Disks>,
     #[serde(default)]
     clocks: ClocksInFile,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -62,7 +62,7 @@ pub(crate) struct ScenarioInFile<F> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     choices: Option<Vec<SearchStep>>,
     #[serde(default)]
-    calm: CalmPhase,
+    calm: Option<CalmPhase>,
     #[serde(default)]
     expect: Expectation,
     #[serde(default = "default_max_events", skip_serializing_if = "is_default_max_events")]
@@ -107,6 +107,8 @@ struct ChaosInFile {
     kinds: Option<Vec<AnyKind>>,
     #[serde(default, skip_serializing_if = "crate::is_default")]
     exact: bool,
+    #[serde(default, skip_serializing_if = "crate::is_default")]
+    keeps_defaults: bool,
 }
 
 impl Scenario {
@@ -209,6 +211,7 @@ impl<F: From<Fault>> From<Scenario> for ScenarioInFile<F> {
     fn from(scenario: Scenario) -> Self {
         let workload = scenario.workload_in_file();
         let kinds = scenario.random_kinds();
+        let keeps_defaults = scenario.seed.is_some() && !scenario.given_defaults().is_empty();
         let exact = scenario.has_exact_kinds();
         let nodes = if scenario.draws_node_count() { None } else { Some(scenario.cluster.nodes) };
         let rate_ppm =
@@ -219,6 +222,7 @@ impl<F: From<Fault>> From<Scenario> for ScenarioInFile<F> {
             settings,
             kinds,
             exact,
+            keeps_defaults,
         });
         Self {
             schema: scenario.schema,
@@ -233,7 +237,7 @@ impl<F: From<Fault>> From<Scenario> for ScenarioInFile<F> {
             node_settings: scenario.node_settings,
             workload,
             network: scenario.network,
-            disks: scenario.disks,
+            disks: Some(scenario.disks),
             clocks: ClocksInFile { rate_ppm, wall_offset: scenario.clocks.wall_offset },
             duration: scenario.duration,
             faults: scenario.faults.into_iter().map(F::from).collect(),
@@ -241,15 +245,29 @@ impl<F: From<Fault>> From<Scenario> for ScenarioInFile<F> {
             beyond: scenario.beyond,
             explore: scenario.explore,
             choices: scenario.choices,
-            calm: scenario.calm,
+            calm: Some(scenario.calm),
             expect: scenario.expect,
             max_events: scenario.max_events,
         }
     }
 }
 
+impl ScenarioInFile<Fault> {
+    /// Returns true for a file as earlier releases store it with a finding. They write every default, also of the fields that
+    /// the seed has chosen.
+    fn is_earlier_finding(&self) -> bool {
+        self.seed.is_some()
+            && self.cluster.nodes.is_some()
+            && self.clocks.rate_ppm.is_some()
+            && self.disks.is_some()
+            && self.calm.is_some()
+            && self.chaos.as_ref().is_some_and(|chaos| !chaos.keeps_defaults)
+    }
+}
+
 impl From<ScenarioInFile<Fault>> for Scenario {
     fn from(file: ScenarioInFile<Fault>) -> Self {
+        let is_earlier_finding = file.is_earlier_finding();
         let ClusterInFile { nodes, groups } = file.cluster;
         let ClocksInFile { rate_ppm, wall_offset } = file.clocks;
         let mut scenario = Self {
@@ -265,7 +283,7 @@ impl From<ScenarioInFile<Fault>> for Scenario {
             node_settings: file.node_settings,
             workload: file.workload,
             network: file.network,
-            disks: file.disks,
+            disks: file.disks.unwrap_or_default(),
             clocks: Clocks { rate_ppm: rate_ppm.unwrap_or(0), wall_offset },
             duration: file.duration,
             faults: file.faults,
@@ -273,11 +291,11 @@ impl From<ScenarioInFile<Fault>> for Scenario {
             beyond: file.beyond,
             explore: file.explore,
             choices: file.choices,
-            calm: file.calm,
+            calm: file.calm.unwrap_or_default(),
             expect: file.expect,
             max_events: file.max_events,
         };
-        if let Some(ChaosInFile { lasts, limits, settings, kinds, exact }) = file.chaos {
+        if let Some(ChaosInFile { lasts, limits, settings, kinds, exact, .. }) = file.chaos {
             if exact {
                 scenario.make_kinds_exact();
             }
@@ -287,7 +305,7 @@ impl From<ScenarioInFile<Fault>> for Scenario {
             }
         }
         for (key, is_given) in [(NODES_KEY, nodes.is_some()), (RATE_KEY, rate_ppm.is_some())] {
-            if is_given && scenario.draws(key) {
+            if is_given && !is_earlier_finding && scenario.draws(key) {
                 scenario.workload.insert(key.to_owned(), Value::Bool(true));
             }
         }
@@ -382,5 +400,17 @@ mod tests {
     fn exact_kinds_are_written_back() {
         let exact = with("chaos", json!({ "for": "1s", "kinds": ["crash"], "exact": true }));
         assert!(Scenario::from_json(json!(exact)).unwrap().has_exact_kinds());
+    }
+
+    #[test]
+    fn findings_of_this_release_and_of_earlier_ones_keep_their_meaning() {
+        let open = with("chaos", json!({ "for": "1s", "settings": "drawn" }));
+        let mut file = json!(open);
+        file["cluster"]["nodes"] = json!(5);
+        file["clocks"]["rate_ppm"] = json!(0);
+        let given = Scenario { seed: Some(Seed(7)), ..Scenario::from_json(file.clone()).unwrap() };
+        assert!(!Scenario::from_json(json!(given)).unwrap().draws_node_count());
+        file["seed"] = json!(Seed(7));
+        assert_eq!(scenario_hash(&Scenario::from_json(file).unwrap()), scenario_hash(&open));
     }
 }

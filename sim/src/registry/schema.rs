@@ -21,6 +21,10 @@ pub fn scenario_schema(registry: &Registry) -> Value {
         "default": false,
         "description": "If true, faults of sockets, the store and replies occur only if `kinds` lists them.",
     });
+    root["$defs"]["Chaos"]["properties"]["keeps_defaults"] = json!({
+        "type": "boolean",
+        "description": "Stored findings contain this field if `\"nodes\": 5` or `\"rate_ppm\": 0` must not be drawn.",
+    });
     root["$defs"]["Partition"]["oneOf"] = json!([
         { "required": ["groups"] }, { "required": ["isolate"] }, { "required": ["from", "to"] },
         { "required": ["shape"] },
