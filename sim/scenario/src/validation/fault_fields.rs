@@ -64,10 +64,9 @@ impl FaultFields<'_, '_> {
     }
 
     pub(super) fn check_trigger(&mut self, when: &SeamTrigger, fault: &Fault) {
-        let is_first_start = when.seam == SeamTrigger::FIRST_START;
-        if !is_first_start {
-            self.check_name("seam", "seam", &when.seam, |names| seams_with(names.seams));
-        }
+        self.check_name("seam", "seam", &when.seam, |names| {
+            [seams_with(names.seams), vec![SeamTrigger::FIRST_START]].concat()
+        });
         if when.nth == 0 {
             self.report("nth", "found `0`, expected at least 1", None);
         }
@@ -76,7 +75,7 @@ impl FaultFields<'_, '_> {
             self.report("within", "the time to wait for the seam is 0s", help);
         }
         if when.seam != START_SEAM
-            && !is_first_start
+            && when.seam != SeamTrigger::FIRST_START
             && fault.fault_kind().and_then(FaultKind::after_effects).is_some()
         {
             let help = "leave out `after_effects`: the seam already names a point in a step";
