@@ -279,7 +279,7 @@ fn write_folder(recordings: &[Recording], scenario: &Value, out: &Path) -> Resul
     let processes = recordings.iter().map(|recording| (recording.process, "127.0.0.1:1"));
     let processes: Vec<_> = processes.collect();
     let settings = json!({
-        "version": 1, "protocol_revision": 1, "cluster": "0", "processes": processes, "record": 0, "seed": "0",
+        "version": 1, "protocol_revision": 2, "cluster": "0", "processes": processes, "record": 0, "seed": "0",
     });
     write_whole(&out.join("scenario.json"), &format!("{scenario:#}\n"), 0o644)?;
     write_whole(&out.join("cluster.json"), &format!("{settings:#}\n"), 0o644)
