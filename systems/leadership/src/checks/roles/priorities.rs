@@ -207,6 +207,8 @@ impl CheckRule<Process> for PriorityCheck {
                 self.quiet_since = view.disks_late_until();
             }
             Event::Calm { core } => {
+                // The calm phase ends the delays of slow disks.
+                self.quiet_since = self.quiet_since.min(now);
                 self.stays_faulty = !self.members.nodes.is_subset(core) || self.is_disturbed();
                 if std::mem::take(&mut self.is_network_lossy) {
                     self.quiet_since = now;
