@@ -135,7 +135,8 @@ impl AccusationCheck {
             (working, self.faults.have_hit(working, since))
         } else {
             // A member may have restarted after the request for this epoch, but before the log formed it.
-            let lacks_member = roster.members().any(|member| self.has_restarted(member));
+            let mut restarted = roster.members().filter(|member| self.has_restarted(*member));
+            let lacks_member = restarted.any(|member| accused.contains(member.node));
             (roster.nodes(), lacks_member || self.explain_slow_start(view))
         };
         // A proxy accuses its own node if it does not know the nodes that it waits for.
