@@ -355,7 +355,12 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
             });
             SendOutcome::Arrives { after, duplicate_after }
         };
-        let outcome = self.apply_link_faults(cluster, (from, to, payload), outcome);
+        let is_of_disk = matches!(payload, Payload::Disk);
+        let mut outcome = self.apply_link_faults(cluster, (from, to, payload), outcome);
+        if is_of_disk && let SendOutcome::Arrives { after: delayed, .. } = &mut outcome {
+            // A shared disk gets its requests in order, so a late one would block a healed link.
+            *delayed = (self.calm_at.since(self.now) + after).min(*delayed);
+        }
         let Some(links) = &mut self.ordered_links else { return outcome };
         links.keep_order((from, to), self.now, self.calm_at, outcome)
     }
