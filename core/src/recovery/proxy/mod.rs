@@ -221,6 +221,10 @@ impl Proxy {
             self.accuse_after = Deadline::after(cx.now(), config.settings().patience);
         }
         match notice {
+            // This answers a late request of an earlier proxy. Once connected, the library would also carry out the other
+            // late requests of that proxy.
+            LibraryNotice::Hello(_)
+                if matches!(self.stage, Stage::Starting { is_launched: false, .. }) => {}
             LibraryNotice::Hello(life) if config.rules.may_connect(self.is_connected) => {
                 self.library_life = Some(life);
                 self.connect(cx);
