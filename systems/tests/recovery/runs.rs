@@ -271,3 +271,18 @@ fn a_proxy_that_was_not_launched_connects_no_library() {
         assert!(held(&job, seed).counts.contains_key("probe:recovery/stale-connect"));
     }
 }
+
+/// The service could not read the number of its start, and pauses before it halts. Its next start will succeed.
+#[test]
+fn a_service_that_is_about_to_halt_can_be_healed() {
+    let errors = json!({ "target": { "node": 1 }, "ratio": "100%", "only": "read" });
+    let pause = json!({ "target": { "node": 1, "part": "manager" }, "after_effects": 1 });
+    let faults = json!([
+        { "at": "10ms", "disk_error": errors },
+        { "at": "20ms", "for": "100ms", "crash": { "target": { "node": 1 } } },
+        { "at": "50ms", "pause": pause },
+    ]);
+    let mut job = scenario(3, faults);
+    job["settings"] = json!({ "ranks": 3 });
+    assert_eq!(property(&held(&job, 0), "FL1").exercised, 1);
+}

@@ -150,9 +150,7 @@ impl Needs {
             (voters, u32::from(keeper_count) / 2 + 1)
         });
         let is_usable = |node: &NodeId| {
-            view.knows_start(*node)
-                && can_restart(*node, view)
-                && (node.0 >= keeper_count || keepers.among.contains(*node))
+            can_restart(*node, view) && (node.0 >= keeper_count || keepers.among.contains(*node))
         };
         Self {
             node_count: all.len(),
@@ -228,7 +226,8 @@ fn healable_keepers(keeper_count: u8, view: View<'_, Process>) -> SufficientSets
 }
 
 /// Returns true if the node's disk still has its number of starts. A service that runs may have to restart even after
-/// the faults: a crash may be under way, or a sync may report an earlier error.
+/// the faults: a crash may be under way, or a sync may report an earlier error. A service that could
+/// not read the number halts, and reads it again at its next start.
 fn can_restart(node: NodeId, view: View<'_, Process>) -> bool {
     let places = [0, 1].map(|slot| DiskPlace { volume: Process::VOLUME, slot: DiskSlot(slot) });
     places.iter().any(|place| view.can_read(node, *place))
