@@ -16,6 +16,13 @@ fn scenario(settings: &Value, workload: &Value) -> Value {
 }
 
 #[test]
+fn a_held_request_does_not_block_a_healed_disk() {
+    let hold = json!({ "ratio": "100%", "extra": constant("300s") });
+    let fields = json!({ "faults": [{ "at": "1s", "for": "1s", "hold": hold }], "duration": "3s" });
+    held(&scenario_of("disk-paxos", &fields), 0);
+}
+
+#[test]
 fn clients_that_rarely_or_never_propose_fail_no_run() {
     for workload in [
         json!({ "clients": 0 }),
