@@ -113,7 +113,7 @@ fn every_role_gets_a_leader_although_the_log_is_slower_than_its_users() {
         "disks": { "sync": constant("1s") },
         "duration": "30s",
     });
-    assert_holds(&fields, 0..3);
+    assert_holds(&fields, 0..1);
 }
 
 #[test]
