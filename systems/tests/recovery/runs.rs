@@ -252,22 +252,23 @@ fn a_held_notice_does_not_block_a_healed_node() {
     assert_eq!(property(&held(&job, 0), "FL1").exercised, 1);
 }
 
-/// The requests of a proxy arrive after all processes have restarted. The new library must not carry them out.
+/// The notices of the first step arrive after all processes have restarted, and the service knows no epoch yet.
 #[test]
-fn a_proxy_that_was_not_launched_connects_no_library() {
+fn a_proxy_that_was_not_launched_continues_no_work() {
     let hold = json!({
         "target": { "node": 1 },
-        "ratio": "20%",
-        "extra": { "min": "1s", "mean": "1s" },
+        "ratio": "30%",
+        "extra": { "min": "2s", "mean": "2s" },
         "only": { "links": "parts" },
     });
     let faults = json!([
-        { "at": "2s", "for": "1s", "hold": hold },
-        { "at": "3s", "for": "1ms", "crash": { "target": "all" } },
+        { "at": "0s", "for": "2s", "hold": hold },
+        { "at": "2s", "for": "1ms", "crash": { "target": "all" } },
+        { "at": "2s", "for": "2s", "partition": { "isolate": { "node": 1 } } },
     ]);
     let mut job = scenario(3, faults);
     job["settings"] = json!({ "ranks": 3 });
-    for seed in [2, 4] {
+    for seed in 0..3 {
         assert!(held(&job, seed).counts.contains_key("probe:recovery/stale-connect"));
     }
 }

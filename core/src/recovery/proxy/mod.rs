@@ -220,12 +220,13 @@ impl Proxy {
             // The other nodes get time to answer the messages that the library has held up.
             self.accuse_after = Deadline::after(cx.now(), config.settings().patience);
         }
+        // Before its launch, this proxy has asked for nothing. An answer is then meant for an earlier proxy, whose work
+        // this one must not continue.
+        let is_launched = !matches!(self.stage, Stage::Starting { is_launched: false, .. });
         match notice {
-            // This answers a late request of an earlier proxy. Once connected, the library would also carry out the other
-            // late requests of that proxy.
-            LibraryNotice::Hello(_)
-                if matches!(self.stage, Stage::Starting { is_launched: false, .. }) => {}
-            LibraryNotice::Hello(life) if config.rules.may_connect(self.is_connected) => {
+            LibraryNotice::Hello(life)
+                if is_launched && config.rules.may_connect(self.is_connected) =>
+            {
                 self.library_life = Some(life);
                 self.connect(cx);
             }
@@ -250,7 +251,9 @@ impl Proxy {
                     .collect();
                 self.restore(config, cx);
             }
-            LibraryNotice::Reduced { epoch, step, total, saved } if epoch == current => {
+            LibraryNotice::Reduced { epoch, step, total, saved }
+                if is_launched && epoch == current =>
+            {
                 self.on_total(config, step, total, saved, cx);
             }
             LibraryNotice::Awaits { epoch, step, nodes } if epoch == current => {
