@@ -47,11 +47,13 @@ impl NodeHooks for Hooks<'_> {
         let mut state = self.shared.lock();
         let may_be_drained = state.informed_session != self.session;
         let Some(program) = state.programs.get_mut(to, life) else { return };
-        // The election repeats the notice in each beat.
-        if may_be_drained && program.kill_at.is_none() {
+        if !may_be_drained || program.kill_at.is_some() {
+            program.kill_at = kill_at.or(program.kill_at);
+        } else if !program.standing.is_drained {
+            // The election repeats the notice in each beat. A `regent lead` that was told of a drain starts no program, and
+            // needs the notice to give its role back.
             return;
         }
-        program.kill_at = kill_at.or(program.kill_at);
         if let Some((deadline, lag)) = deadline.zip(program.clock_lag) {
             *deadline = lag.convert(*deadline, beat.mul_div_floor(1, 4)).unwrap_or(*deadline);
         }
