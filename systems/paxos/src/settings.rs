@@ -124,7 +124,9 @@ impl PaxosSettings {
             mirror: self.mirror,
         };
         let is_spare = (settings.members..scenario.cluster.nodes).contains(&me.0);
-        let has_stops = scenario.workload.get(Members::FIELD).is_some_and(|it| *it != json!({}));
+        let members = scenario.workload.get(Members::FIELD);
+        let has_stops =
+            members.is_some_and(|it| *it != json!({}) && *it != json!({ "changeable": true }));
         match Config::new(rules, if is_spare { NodeId(0) } else { me }, settings) {
             Ok(config) if mistakes.is_empty() && !has_stops => return Ok(config.without_stops()),
             Ok(config) if mistakes.is_empty() => return Ok(config.for_node(me)),

@@ -27,7 +27,7 @@ fn the_layer_for_changes_can_be_requested_without_a_change() {
         scenario_of("paxos", &json!({ "workload": { "members": members }, "duration": "1s" }))
     };
     let named = held(&scenario(json!({ "changeable": true })), 1);
-    assert_eq!(named.counts, held(&scenario(json!({})), 1).counts);
+    assert_eq!(named.fingerprint, held(&scenario(json!({})), 1).fingerprint);
     assert_eq!(
         mistakes(&scenario(json!({ "changeable": false }))),
         ["workload.members.changeable"]
