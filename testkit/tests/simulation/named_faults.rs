@@ -59,11 +59,12 @@ fn the_named_faults_of_a_store_need_no_loss_and_its_stalls_need_no_faults() {
         let test = test.random_faults([ChaosKind::Pause]).service_faults(classes.iter().copied());
         let system = register(test);
         let prepared = system.prepare(&scenario).unwrap();
-        String::from_iter((0..20).map(|seed| to_formatted_json(&prepared.explicit(seed).unwrap())))
+        Vec::from_iter((0..20).flat_map(|seed| prepared.explicit(seed).unwrap().faults))
     };
-    let with_fault = plans(&[faults::LOST_ANSWER]);
-    assert!(with_fault.contains("\"lost_answer\"") && !with_fault.contains("\"loss\""));
-    assert!(plans(&[]).contains("service-write"));
+    let labels = BTreeSet::from_iter(plans(&[faults::LOST_ANSWER]).iter().map(Fault::label));
+    assert_eq!(labels, ["lost-answer", "pause"].into());
+    let mut triggers = plans(&[]).into_iter().filter_map(|fault| fault.when);
+    assert!(triggers.any(|when| when.seam == "service-write"));
 }
 
 #[test]
@@ -129,7 +130,7 @@ fn mistakes_have_their_places_in_the_named_form() {
         assert_mistake("faults", json!([fault]), &format!("faults[0]{path}"), part);
     }
     for (kind, part) in
-        [("lost_answer", "did you mean `lost-answer`?"), ("signal-term", "real programs")]
+        [("lost-anwser", "did you mean `lost-answer`?"), ("signal-term", "real programs")]
     {
         let chaos = json!({ "for": "1s", "kinds": ["conflict", "crash", kind] });
         assert_mistake("chaos", chaos, "chaos.kinds[2]", part);
