@@ -361,7 +361,10 @@ impl Process {
                     signal_name(signal)
                 );
                 // Servers end their workers on purpose with `abort`, and test for instructions of the processor in a child.
-                let is_allowed = matches!(signal, libc::SIGABRT | libc::SIGILL) || self.may_stop();
+                let may_be_intended = matches!(signal, libc::SIGABRT | libc::SIGILL);
+                // A program that finishes, such as a test, judges its children by its own status.
+                let is_allowed =
+                    may_be_intended || self.version.program.may_finish || self.may_stop();
                 report(Action::LostChild { what, is_allowed }, cx);
             }
             Output::DiskFailed { path, error, is_sync } => {
