@@ -47,7 +47,10 @@ fn assert_excused(outcome: &Outcome, reason: &str) {
 
 fn assert_sound_server_passes(seeds: Range<u64>) {
     let server = shell(SERVER).arg("sync").restarted();
-    Process::nodes(2, server).lasting(Span::secs(8)).assert_holds(seeds);
+    Process::nodes(2, server)
+        .random_faults([ChaosKind::Crash, ChaosKind::PowerLoss])
+        .lasting(Span::secs(12))
+        .assert_holds(seeds);
 }
 
 #[test]
