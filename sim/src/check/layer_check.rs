@@ -156,6 +156,10 @@ impl<U: Layered<L>, L: Machine, C: Check<L> + ?Sized> Check<U> for LayerCheck<U,
         self.check.settled()
     }
 
+    fn needs_overtime(&self, now: TrueTime) -> bool {
+        self.check.needs_overtime(now)
+    }
+
     fn tallies(&self) -> Vec<PropertyCounts> {
         let mut tallies = self.check.tallies();
         tallies.retain(|counts| !self.excluded_properties.contains(&counts.property.id));

@@ -2,6 +2,7 @@
 
 use crate::check::{Check, CopyableCheck, Failure, Judge, Property, PropertyCounts};
 use crate::check::{Report, RoleLane, View};
+use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Event, EventKinds};
 use interregnum_core::{FingerprintHasher, Machine, Span, StableHash};
 
@@ -60,6 +61,11 @@ pub trait CheckRule<M: Machine>: Send + Sized + 'static {
     /// See [`Check::settled`].
     fn settled(&self) -> bool {
         true
+    }
+
+    /// See [`Check::needs_overtime`].
+    fn needs_overtime(&self, _now: TrueTime) -> bool {
+        false
     }
 
     /// See [`Check::counts`].
@@ -140,6 +146,10 @@ impl<M: Machine, R: CheckRule<M>> Check<M> for RuleCheck<M, R> {
 
     fn settled(&self) -> bool {
         self.rule.settled()
+    }
+
+    fn needs_overtime(&self, now: TrueTime) -> bool {
+        self.rule.needs_overtime(now)
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {

@@ -158,7 +158,7 @@ impl<'a, M: Machine> View<'a, M> {
     }
 
     /// Returns the present time, or the later one until which slow disks delay the operations that have begun. Such a delay
-    /// may outlast its fault. The calm phase ends it earlier on the healed nodes.
+    /// may outlast its fault, but the calm phase ends it.
     #[must_use]
     pub fn disks_late_until(self) -> TrueTime {
         self.cluster.hardware().disks_late_until().max(self.now)

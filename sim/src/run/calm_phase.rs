@@ -84,6 +84,7 @@ impl<S: System> Run<'_, S> {
         self.cluster.end_old_replies(None, &mut self.timeline);
         self.timeline.heal_disks(healed);
         self.cluster.release_delayed(DelaySelector::AtDisks(healed), &mut self.timeline);
+        self.cluster.disks_late_until = now;
         self.cluster.stop_all_watching();
         self.timeline.see(&self.cluster, &Event::Calm { core: nodes });
         if !cuts.new.is_empty() {

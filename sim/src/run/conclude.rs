@@ -121,10 +121,6 @@ impl RunView<'_> {
             }
             if seen.waived_failures.remove(&id).is_none() {
                 seen.excused.retain(|excused| *excused != id);
-            } else if self.system.has_slower_nodes(id) {
-                seen.remarks.push(Remark::Note(format!(
-                    "{id} was not met in time, but its bound is too short for `node_settings`"
-                )));
             } else {
                 seen.remarks.push(Remark::Untested(format!(
                     "{id} was not met in time, which may be due to `node_settings`; to see why, set `expect.observed` to `stalled`"

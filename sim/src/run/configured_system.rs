@@ -1,6 +1,6 @@
 //! Hides the types of a system and of its settings. Code that needs only this trait is compiled once for all systems.
 
-use super::staging::{has_slower_nodes, tolerance};
+use super::staging::tolerance;
 use crate::check::{PlantedBug, Property};
 use crate::scenario::{ChaosKind, Mistake, Scenario};
 use crate::system::{NodeKind, Setup, System, Tolerance, means_processes};
@@ -18,7 +18,6 @@ pub(crate) trait ConfiguredSystem {
     fn client_count(&self) -> Option<u32>;
     /// Returns the names of the counts and of the properties that the checks report.
     fn names_of_checks(&self) -> Vec<&'static str>;
-    fn has_slower_nodes(&self, property: &str) -> bool;
     fn has_membership(&self) -> bool;
     fn has_real_programs(&self) -> bool;
     fn means_processes(&self, role: &str) -> bool;
@@ -77,10 +76,6 @@ impl<S: System> ConfiguredSystem for WithSetup<'_, S> {
             }
         }
         names
-    }
-
-    fn has_slower_nodes(&self, property: &str) -> bool {
-        has_slower_nodes(self.system, self.setup, property)
     }
 
     fn has_membership(&self) -> bool {

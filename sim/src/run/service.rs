@@ -7,7 +7,7 @@
 //! Such a stable period ends when a fault begins or ends, when a process crashes, starts, pauses or resumes, and when
 //! the network loses a message, call or disk request at random. Processes that the system itself stops and starts are no
 //! change. The period is judged only if all current faults have a constant effect: stopped or paused processes, cut
-//! links and wrong clocks. A message or a sync that a fault has delayed may outlast the fault, so the period begins only
+//! links and wrong clocks. A delay may outlast its fault. If it holds up a sync or an ordered link, the period begins only
 //! after that delay.
 //!
 //! **Outages** begin when a client waits and end when a client is served. The wait for the first answer is not an

@@ -7,7 +7,6 @@
 //!
 //! [`View::config`]: crate::check::View::config
 
-use super::conclude::tallies;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::{Deployed, Deployment, PlannedConfig};
 use crate::scenario::{Mistake, NodeSettings, decode_settings};
@@ -75,43 +74,19 @@ pub(crate) fn stage<S: System>(
 /// Returns the faults that every node tolerates. Nodes may differ in the clock error that they expect.
 pub(crate) fn tolerance<S: System>(system: &S, setup: &Setup<'_, S>) -> Tolerance {
     let mut tolerance = system.tolerance(setup);
-    for_each_node_setup(setup, &mut |own| {
-        tolerance.clock_rate_ppm =
-            tolerance.clock_rate_ppm.min(system.tolerance(own).clock_rate_ppm);
-    });
-    tolerance
-}
-
-/// Returns true if the settings of some node would give the system, or this property, more time than the common ones do.
-pub(crate) fn has_slower_nodes<S: System>(
-    system: &S,
-    setup: &Setup<'_, S>,
-    property: &str,
-) -> bool {
-    let bound_of_property = |setup: &Setup<'_, S>| {
-        let tallies = tallies(&system.checks(setup));
-        tallies.iter().find(|counts| counts.property.id == property)?.bound
-    };
-    let mut is_slower = false;
-    for_each_node_setup(setup, &mut |own| {
-        is_slower |= system.calm_bound(own) > system.calm_bound(setup);
-        is_slower |= bound_of_property(own) > bound_of_property(setup);
-    });
-    is_slower
-}
-
-/// Visits each combination of settings that `node_settings` gives to a node at some time.
-fn for_each_node_setup<S: System>(setup: &Setup<'_, S>, visit: &mut dyn FnMut(&Setup<'_, S>)) {
     let ordered_settings = settings_by_time(&setup.scenario.node_settings);
     for node in NodeId::first(setup.scenario.cluster.nodes) {
         let mut settings = setup.scenario.settings.clone();
         for (_, node_settings) in settings_of(node, &ordered_settings) {
             merge_settings(&mut settings, &node_settings.settings);
             if let Ok(settings) = decode_settings("settings", &settings) {
-                visit(&Setup { settings: &settings, ..*setup });
+                let node_tolerance = system.tolerance(&Setup { settings: &settings, ..*setup });
+                tolerance.clock_rate_ppm =
+                    tolerance.clock_rate_ppm.min(node_tolerance.clock_rate_ppm);
             }
         }
     }
+    tolerance
 }
 
 impl<S: System> StagedDeployment<S> {

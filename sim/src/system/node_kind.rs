@@ -18,8 +18,6 @@ pub struct NodeKind {
     pub is_service: bool,
     /// True if the nodes run the client of the others. Most random faults then aim at those others.
     pub is_client: bool,
-    /// True for an object store. Random faults then stall its writers, even if the store has no faults of its own.
-    pub is_store: bool,
     /// True if the user has asked for the faults of this store by name, so that they do not need the kind `loss`.
     pub has_requested_faults: bool,
 }
@@ -34,7 +32,6 @@ impl NodeKind {
             needed: nodes.len() / 2 + 1,
             is_service: false,
             is_client: false,
-            is_store: false,
             has_requested_faults: false,
         }
     }

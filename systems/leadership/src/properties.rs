@@ -132,9 +132,10 @@ pub const SI14: Property = Property::invariant(
 pub const V15: Property = Property::liveness(
     "V15",
     "requests of clients on healthy nodes reach the log, and watchers there get news",
-    "once no node and no link has changed for the bound of V2, each request of a client is in the table within 12 beats \
-     and their exchanges, and each watcher is told of a newer change within the same time. This holds on all members that \
-     run, if a majority runs, at most one link between them is cut, and the network loses at most 2 % of the messages. \
+    "once no node and no link has changed, and no sync was late, for the bound of V2, each request of a client is in the \
+     table within 12 beats and their exchanges, and each watcher is told of a newer change within the same time. \
+     This holds on all members that run, if a majority runs, at most one link between them is cut, and the network \
+     loses at most 2 % of the messages. \
      If the log's window is smaller than the number of possible requests, the time for these is added. \
      If the network loses any messages, so is the log's bound for a leader",
 );
@@ -143,10 +144,10 @@ pub const V15: Property = Property::liveness(
 pub const V16: Property = Property::liveness(
     "V16",
     "a leader on a healthy node keeps its role",
-    "once no node and no link has changed for the bound of V2, no session of a healthy node expires, and a leader loses \
-     its role only if a user asks it to leave, if its period ends or if the role moves. V15 says which nodes are \
-     healthy. A session also survives if only the node's service restarts, after a while without faults and within an \
-     eighth of a session",
+    "once no node and no link has changed, and no sync was late, for the bound of V2, no session of a healthy node \
+     expires, and a leader loses its role only if a user asks it to leave, if its period ends or if the role moves. \
+     V15 says which nodes are healthy. A session also survives if only the node's service restarts, after a while \
+     without faults and within an eighth of a session",
 );
 
 /// V17: roles return to their homes.
@@ -189,6 +190,7 @@ pub const V2: Property = Property::liveness(
     "once a majority is healed, each role that one of its clients wants gets a leader that wants the role. The bound \
      is the sum of three times: the log's bound for a leader or for catching up, three sessions at the slowest clock, \
      and 12 beats with their exchanges. A change of members adds its own bound. Each request to lead is answered. \
+     The bound assumes that clients keep waiting once a role has had no leader for two sessions. \
      Before that nothing is promised: a service waits a whole session anew after each start, so a dead leader keeps its \
      role while every service restarts more often than that",
 );

@@ -185,13 +185,17 @@ fn required_counts_do_not_excuse_a_hub_that_cannot_serve() {
 fn a_stall_does_not_pass_because_a_node_has_other_settings() {
     let text = include_str!("../../../scenarios/audit/paxos/off-when-chosen.json");
     let mut faulty: Value = serde_json::from_str(text).unwrap();
-    faulty["node_settings"] = json!([{ "nodes": [0], "settings": { "mirror": true } }]);
     faulty["expect"] = json!({});
-    let (_, judgement) = judged(&faulty, 1);
-    assert_eq!(judgement.verdict, Verdict::Inconclusive);
-    assert!(judgement.reasons[0].contains("was not met in time"), "{judgement:?}");
-    let (outcome, _) = judged(&with(&faulty, "mutant", Value::Null), 1);
-    assert_eq!(property(&outcome, "V1").verdict, Finding::Held);
+    for settings in
+        [json!({ "mirror": true }), json!({ "heartbeat": { "min": "200ms", "max": "400ms" } })]
+    {
+        faulty["node_settings"] = json!([{ "nodes": [0], "settings": settings }]);
+        let (_, judgement) = judged(&faulty, 1);
+        assert_eq!(judgement.verdict, Verdict::Inconclusive);
+        assert!(judgement.reasons[0].contains("was not met in time"), "{judgement:?}");
+        let (outcome, _) = judged(&with(&faulty, "mutant", Value::Null), 1);
+        assert_eq!(property(&outcome, "V1").verdict, Finding::Held);
+    }
 }
 
 #[test]

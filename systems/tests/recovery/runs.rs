@@ -287,3 +287,23 @@ fn a_service_that_is_about_to_halt_can_be_healed() {
     job["settings"] = json!({ "ranks": 3 });
     assert_eq!(property(&held(&job, 0), "FL1").exercised, 1);
 }
+
+/// The requests of a proxy arrive after all processes have restarted. The new library must not carry them out.
+#[test]
+fn a_proxy_that_was_not_launched_connects_no_library() {
+    let hold = json!({
+        "target": { "node": 1 },
+        "ratio": "20%",
+        "extra": { "min": "1s", "mean": "1s" },
+        "only": { "links": "parts" },
+    });
+    let faults = json!([
+        { "at": "2s", "for": "1s", "hold": hold },
+        { "at": "3s", "for": "1ms", "crash": { "target": "all" } },
+    ]);
+    let mut job = scenario(3, faults);
+    job["settings"] = json!({ "ranks": 3 });
+    for seed in [2, 4] {
+        assert!(held(&job, seed).counts.contains_key("probe:recovery/stale-connect"));
+    }
+}

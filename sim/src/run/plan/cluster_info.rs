@@ -35,7 +35,6 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) roles: Vec<&'static str>,
     pub(super) message_classes: Vec<&'static str>,
     pub(super) has_old_replies: bool,
-    pub(super) has_store: bool,
     /// The classes of the faults of the store and of other services.
     pub(super) service_faults: Vec<&'static str>,
     /// The named kinds that `chaos.kinds` lists, and those that the system asks for apart from a carrier.
@@ -125,7 +124,6 @@ impl<'s> ClusterInfo<'s> {
             groups: &scenario.cluster.groups,
             roles: roles.iter().copied().filter(is_role).collect(),
             message_classes: classes.iter().copied().filter(is_of_messages).collect(),
-            has_store: kinds.iter().any(|kind| kind.is_store),
             service_faults,
             requested_kinds,
             has_exact_kinds,

@@ -218,7 +218,11 @@ impl<'r, M: Machine> Timeline<'r, M> {
                 None => cluster.record_fault_effect(fault.fault_index),
             }
         }
-        if let SendOutcome::Arrives { after: usual, .. } = without_faults
+        // On a link without an order, a late message holds up no other message.
+        let may_block_link =
+            self.ordered_links.is_some() || !matches!(payload, Payload::Message(_));
+        if may_block_link
+            && let SendOutcome::Arrives { after: usual, .. } = without_faults
             && let SendOutcome::Arrives { after, .. } = outcome
             && after > usual
         {

@@ -70,7 +70,7 @@ pub(super) fn random_faults(
     let output_episodes: &[Episode] =
         if cluster.has_output_seams() { &OUTPUT_EPISODES } else { &[] };
     let all = EPISODES.iter().chain(output_episodes);
-    let has_writers = cluster.has_store || !cluster.service_faults.is_empty();
+    let has_writers = !cluster.service_faults.is_empty();
     let writer_episodes: &[Episode] = if has_writers { &[STALLED_WRITERS] } else { &[] };
     let all = all.chain(writer_episodes);
     let weighted = all.filter(fits).flat_map(|episode| std::iter::repeat_n(episode, episode.1));
@@ -159,7 +159,12 @@ fn add_background(script: &mut Script<'_>) {
     if script.percent(25) {
         // Much more can happen between a write and its sync.
         let mut slow = Fault::slow_disk(Target::All, Span::ZERO);
-        let extra = random_delay(Span::ZERO, script.short());
+        let mut mean = script.short();
+        if hindered_time < chaos_length {
+            // A short time grows with the run, but the timeouts of the system do not.
+            mean = mean.min(round_trip.times(8));
+        }
+        let extra = random_delay(Span::ZERO, mean);
         if let Some(slow) = &mut slow.slow_disk {
             slow.extra = extra;
         }
@@ -197,7 +202,6 @@ mod tests {
             roles: Vec::new(),
             message_classes: Vec::new(),
             has_old_replies: true,
-            has_store: false,
             service_faults: Vec::new(),
             requested_kinds: Vec::new(),
             has_exact_kinds: false,
