@@ -37,6 +37,8 @@ pub struct Clients {
     turn: u64,
     /// The nodes that have acknowledged a message or an element after the faults.
     acknowledging: NodeSet,
+    /// The clients whose message or element was acknowledged at any time.
+    successful_writers: BTreeSet<Client>,
     /// The last `acquire` of each client that may have the lock.
     unreleased: BTreeMap<Client, CallId>,
 }
@@ -58,6 +60,7 @@ impl Clients {
             calm_since: None,
             turn: 0,
             acknowledging: NodeSet::EMPTY,
+            successful_writers: BTreeSet::new(),
             unreleased: BTreeMap::new(),
         }
     }
@@ -86,8 +89,8 @@ impl Clients {
         let key = rng.word() % u64::from(self.load.keys);
         let choice = rng.word() % 16;
         let value = self.next_value;
-        let seen = self.seen.get(&key).copied().unwrap_or(0);
         let is_calm = self.calm_since.is_some();
+        let has_written = self.successful_writers.contains(&client);
         match (self.load.name, is_calm, choice) {
             (Kind::Echo, ..) => Request::Echo(value),
             (Kind::UniqueIds, ..) => Request::Generate,
@@ -95,18 +98,35 @@ impl Clients {
             (Kind::Broadcast, true, _) if !self.acknowledging.contains(node) => {
                 Request::Broadcast(value)
             }
+            (Kind::Broadcast, true, 8..) if !has_written => Request::Broadcast(value),
             (Kind::Broadcast, ..) => Request::ReadMessages,
             (Kind::LinKv, true, _) if self.turn < FINAL_READS => Request::Read { key },
-            (Kind::LinKv, _, 0..4) => Request::Write { key, value },
-            (Kind::LinKv, _, 4..7) => Request::Cas { key, from: seen, to: value },
-            (Kind::LinKv, _, 7) => Request::Cas { key, from: seen.saturating_sub(1), to: value },
+            (Kind::LinKv, _, 0..8) => self.choose_update(key, choice),
             (Kind::LinKv, ..) => Request::Read { key },
             (Kind::Set, false, 1..) => Request::Add(value),
             // One more element shows that adding works again, and that a complete read is not from a deposed leader.
-            (Kind::Set, true, 8..) if self.acknowledging.is_empty() => Request::Add(value),
+            (Kind::Set, true, 8..) if self.acknowledging.is_empty() || !has_written => {
+                Request::Add(value)
+            }
             (Kind::Set, ..) => Request::ReadElements,
             (Kind::Lock, ..) if self.unreleased.contains_key(&client) => Request::Release,
             (Kind::Lock, ..) => Request::Acquire { lease_ms: self.load.lease_ms() },
+        }
+    }
+
+    /// Returns a request of `lin-kv` for a `choice` below 8. It is a read if any update could hide a loss.
+    fn choose_update(&self, drawn_key: u64, choice: u64) -> Request {
+        let writable_key = match &self.final_reads {
+            Some(final_reads) => final_reads.writable_key(drawn_key),
+            None => Some(drawn_key),
+        };
+        let Some(key) = writable_key else { return Request::Read { key: drawn_key } };
+        let value = self.next_value;
+        let seen = self.seen.get(&key).copied().unwrap_or(0);
+        match choice {
+            0..4 => Request::Write { key, value },
+            4..7 => Request::Cas { key, from: seen, to: value },
+            _ => Request::Cas { key, from: seen.saturating_sub(1), to: value },
         }
     }
 
@@ -225,8 +245,11 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
             | (Request::Cas { key, to: value, .. }, Reply::CasOk) => {
                 self.seen.insert(key, value);
             }
-            (_, Reply::BroadcastOk | Reply::AddOk) if is_calm => {
-                self.acknowledging.insert(node);
+            (_, Reply::BroadcastOk | Reply::AddOk) => {
+                self.successful_writers.insert(client);
+                if is_calm {
+                    self.acknowledging.insert(node);
+                }
             }
             (Request::Acquire { .. }, _) if reply.is_refusal() && acquisition == Some(id) => {
                 self.unreleased.remove(&client);

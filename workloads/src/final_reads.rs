@@ -14,6 +14,8 @@ pub(crate) struct FinalReads {
     servers: Vec<NodeId>,
     turns: BTreeMap<Client, usize>,
     unread: BTreeMap<NodeId, UnreadKeys>,
+    /// For each key that was used during the faults, the number of nodes that have returned it since.
+    reader_counts: BTreeMap<u64, u32>,
     /// True from the first result on. Before it, reads are retried at once, because no other request could succeed either.
     is_serving: bool,
 }
@@ -39,7 +41,22 @@ impl FinalReads {
             servers: servers.iter().collect(),
             turns: BTreeMap::new(),
             unread,
+            reader_counts: keys.iter().map(|key| (*key, 0)).collect(),
             is_serving: false,
+        }
+    }
+
+    /// Returns the key that an update may change in place of `key`, or `None` if no key has been read yet. An update could
+    /// hide a loss, so it goes to a key that the most nodes have returned. Some nodes may never answer reads.
+    pub(crate) fn writable_key(&self, key: u64) -> Option<u64> {
+        let Some(count) = self.reader_counts.get(&key) else { return Some(key) };
+        let (best_key, best_count) = self.reader_counts.iter().max_by_key(|(_, count)| **count)?;
+        if *best_count == 0 {
+            None
+        } else if count == best_count {
+            Some(key)
+        } else {
+            Some(*best_key)
         }
     }
 
@@ -87,9 +104,11 @@ impl FinalReads {
 
     pub(crate) fn on_result(&mut self, node: NodeId, key: u64) {
         self.is_serving = true;
-        if let Some(unread) = self.unread.get_mut(&node) {
-            unread.keys.retain(|unread_key| *unread_key != key);
-            unread.retry_at = TrueTime::ZERO;
+        let Some(unread) = self.unread.get_mut(&node) else { return };
+        unread.retry_at = TrueTime::ZERO;
+        if let Some(index) = unread.keys.iter().position(|unread_key| *unread_key == key) {
+            unread.keys.remove(index);
+            *self.reader_counts.entry(key).or_default() += 1;
         }
     }
 }

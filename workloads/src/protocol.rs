@@ -374,6 +374,20 @@ impl Reply {
         Self::Error { code: Self::ABORTED, text: Text(text.into()) }
     }
 
+    /// Returns the refusal of a request that a client program has never seen, because it still works on an earlier one.
+    #[must_use]
+    pub fn busy() -> Self {
+        Self::refusal("the client is still busy")
+    }
+
+    /// Returns true if the request has changed the state of the service, other than by a release.
+    pub(crate) const fn is_update(&self) -> bool {
+        matches!(
+            self,
+            Self::AddOk | Self::BroadcastOk | Self::WriteOk | Self::CasOk | Self::AcquireOk { .. }
+        )
+    }
+
     pub(crate) fn is_refusal(&self) -> bool {
         matches!(self, Self::Error { code, .. } if Self::REFUSALS.contains(code))
     }

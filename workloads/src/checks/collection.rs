@@ -81,6 +81,10 @@ pub(super) struct Elements<C> {
     calm: Option<Calm>,
     /// The healed callers, and the healed servers if reads name them, each with the state of its last final read.
     sources: BTreeMap<NodeId, LastRead>,
+    /// The beginning of each of these reads. A slow reply must not replace that of a later read.
+    asked_times: BTreeMap<NodeId, TrueTime>,
+    /// The time until which the final reads are watched, unless they have stayed complete.
+    watched_until: TrueTime,
     /// The time since which no final read has lacked an element that was acknowledged or read.
     complete_since: Option<TrueTime>,
     has_stayed_complete: bool,
@@ -136,6 +140,13 @@ impl Gap {
         (!missing.is_empty()).then_some(Self { missing, node, server, asked_at, event })
     }
 
+    /// Stores this gap, unless `latest` has that of a later read.
+    fn keep_in(self, latest: &mut Option<Self>) {
+        if latest.as_ref().is_none_or(|other| other.asked_at <= self.asked_at) {
+            *latest = Some(self);
+        }
+    }
+
     /// Continues the description `what` with this read. `verb` says what the witness of the first missing element has done.
     fn failure(
         &self,
@@ -180,6 +191,8 @@ impl<C: Collection> Elements<C> {
             acknowledgements: BTreeMap::new(),
             calm: None,
             sources: BTreeMap::new(),
+            asked_times: BTreeMap::new(),
+            watched_until: TrueTime::ZERO,
             complete_since: None,
             has_stayed_complete: false,
             last_loss: None,
@@ -195,10 +208,20 @@ impl<C: Collection> Elements<C> {
         }
     }
 
-    /// Returns the middle of the recovery. A later element has too little time to spread, and an earlier read says too
-    /// little about a loss.
+    /// Returns the time that an element gets to spread, if it is acknowledged in the second half of the recovery.
+    fn spread_time(&self) -> Span {
+        self.recovery.mul_div_floor(1, 2)
+    }
+
+    /// Returns the middle of the recovery. An earlier read says too little about a loss.
     fn halfway(&self, calm: Calm) -> TrueTime {
-        calm.since.after(self.recovery.mul_div_floor(1, 2))
+        calm.since.after(self.spread_time())
+    }
+
+    /// Returns the time before which an element must be known, so that a read which begins at `asked_at` should hold it.
+    fn due_time(&self, asked_at: TrueTime, calm: Calm) -> TrueTime {
+        let overtime = asked_at.since(calm.since.after(self.recovery));
+        self.halfway(calm).after(overtime).min(asked_at)
     }
 
     fn on_reply(&mut self, exchange: &Exchange<'_>, judge: &mut Judge) {
@@ -207,6 +230,11 @@ impl<C: Collection> Elements<C> {
             (Request::Add(element), Reply::AddOk)
             | (Request::Broadcast(element), Reply::BroadcastOk) => {
                 self.acknowledgements.insert(element, witness);
+                // Without a limit, late acknowledgements could keep the run going.
+                if self.calm.is_some_and(|calm| witness.at.since(calm.since) <= self.recovery) {
+                    let watched_until = witness.at.after(self.spread_time() + self.watch_time);
+                    self.watched_until = self.watched_until.max(watched_until);
+                }
                 self.complete_since = None;
                 self.has_stayed_complete = false;
             }
@@ -220,9 +248,21 @@ impl<C: Collection> Elements<C> {
             (Request::ReadElements, reply) => {
                 if let Some(elements) = reply.elements() {
                     self.on_read(exchange, witness, elements, judge);
+                } else if reply.is_refusal() {
+                    self.on_refused_read(exchange);
                 }
             }
             _ => {}
+        }
+    }
+
+    /// Forgets the stale read of a deposed leader, which now refuses reads as a follower does. Client programs ask another
+    /// server instead.
+    fn on_refused_read(&mut self, exchange: &Exchange<'_>) {
+        if !self.callers.are_local()
+            && let Some(last_read @ LastRead::Incomplete) = self.sources.get_mut(&exchange.node)
+        {
+            *last_read = LastRead::None;
         }
     }
 
@@ -276,23 +316,25 @@ impl<C: Collection> Elements<C> {
             &C::COMPLETE,
             self.acknowledgements.values().any(|it| it.at < calm.since),
         );
-        let due = self.halfway(calm).min(exchange.asked_at);
+        let due = self.due_time(exchange.asked_at, calm);
         if let Some(loss) = Gap::find(exchange, read, &self.acknowledgements, due) {
-            self.last_loss = Some(loss);
+            loss.keep_in(&mut self.last_loss);
         } else {
-            self.last_read_without_loss = Some(exchange.asked_at);
+            self.last_read_without_loss = self.last_read_without_loss.max(Some(exchange.asked_at));
             if let Some(vanishing) = Gap::find(exchange, read, &self.first_reads, due)
                 && !self.acknowledgements.contains_key(&vanishing.missing[0])
             {
-                self.last_vanishing = Some(vanishing);
+                vanishing.keep_in(&mut self.last_vanishing);
             }
         }
         let is_complete = self.acknowledgements.keys().all(|element| read.contains(element));
         for source in [exchange.node].into_iter().chain(exchange.server) {
-            self.sources.insert(
-                source,
-                if is_complete { LastRead::Complete } else { LastRead::Incomplete },
-            );
+            let latest = self.asked_times.entry(source).or_insert(exchange.asked_at);
+            if *latest <= exchange.asked_at {
+                *latest = exchange.asked_at;
+                let last_read = if is_complete { LastRead::Complete } else { LastRead::Incomplete };
+                self.sources.insert(source, last_read);
+            }
         }
         let is_everywhere = self.sources.values().all(|last_read| *last_read == LastRead::Complete);
         if is_everywhere && read.len() == self.first_reads.len() {
@@ -373,7 +415,7 @@ impl<C: Collection> Elements<C> {
             }
             // For programs, the check of the coverage says so.
             LastRead::None if !self.callers.are_local() => {
-                judge.note(format!("{node} answered no read after the faults"));
+                judge.note(format!("{node} gave no complete read after the faults"));
             }
             LastRead::Incomplete => {
                 judge.untested(format!(
@@ -392,6 +434,7 @@ impl<M: Machine<Call = Request, Reply = Reply>, C: Collection> CheckRule<M> for 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
         if let Some(calm) = Calm::begun_by(event, view, self.callers) {
             self.calm = Some(calm);
+            self.watched_until = calm.since.after(self.recovery + self.watch_time);
             self.add_sources(calm.healed.intersection(self.callers.nodes()));
         }
         if let Event::Asked { call, .. } = *event {
@@ -407,9 +450,12 @@ impl<M: Machine<Call = Request, Reply = Reply>, C: Collection> CheckRule<M> for 
         }
     }
 
-    /// The calm phase lasts for the longest bound of any property.
     fn bounds(&self) -> Vec<(Property, Span)> {
-        vec![(C::COMPLETE, self.recovery), (C::GENUINE, self.recovery + self.watch_time)]
+        vec![(C::COMPLETE, self.recovery)]
+    }
+
+    fn needs_overtime(&self, now: TrueTime) -> bool {
+        !self.has_stayed_complete && now < self.watched_until
     }
 
     fn settled(&self) -> bool {

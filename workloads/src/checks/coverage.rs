@@ -3,6 +3,7 @@
 //!
 //! Such a run does not fail, because a sound system can look the same. For example, a client may ask only a follower.
 
+use super::key_value::MAX_LATENESS;
 use super::{Calm, Exchange, OpenRequests};
 use crate::load::Callers;
 use crate::protocol::{Reply, Request};
@@ -24,19 +25,49 @@ const MIN_EARLY_REQUESTS: u64 = 10;
 enum Group {
     Type(&'static str),
     Key(&'static str, u64),
-    ClientOfModule(&'static str, Client),
-    ClientProgram(&'static str, NodeId),
+    /// Reads, echoes and new ids.
+    Caller(&'static str, Caller),
+    /// One success at any time is enough, because `set` makes few updates after the faults.
+    Updates(Caller),
     Server(NodeId),
+    /// The reads of one key from a node that answers reads.
+    KeyOnNode(u64, NodeId),
 }
 
-impl fmt::Display for Group {
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Caller {
+    ClientOfModule(Client),
+    Program(NodeId),
+}
+
+impl Group {
+    fn describe_lack(self) -> String {
+        let requests = match self {
+            Self::Type(name) => format!("`{name}`"),
+            Self::Key(name, key) => format!("`{name}` of the key {key}"),
+            Self::Caller(name, caller) => format!("`{name}` of {caller}"),
+            Self::Updates(caller) => return format!("no update of {caller} ever succeeded"),
+            Self::Server(node) => format!("`read` that preferred {node}"),
+            Self::KeyOnNode(key, node) => format!("`read` of the key {key} from {node}"),
+        };
+        format!("after the faults, no {requests} had a result")
+    }
+
+    const fn program(self) -> Option<NodeId> {
+        match self {
+            Self::Caller(_, Caller::Program(node)) | Self::Updates(Caller::Program(node)) => {
+                Some(node)
+            }
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for Caller {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Type(name) => write!(f, "`{name}`"),
-            Self::Key(name, key) => write!(f, "`{name}` of the key {key}"),
-            Self::ClientOfModule(name, client) => write!(f, "`{name}` of client {}", client.0),
-            Self::ClientProgram(name, node) => write!(f, "`{name}` of {node}"),
-            Self::Server(node) => write!(f, "`read` that preferred {node}"),
+            Self::ClientOfModule(client) => write!(f, "client {}", client.0),
+            Self::Program(node) => write!(f, "{node}"),
         }
     }
 }
@@ -51,7 +82,12 @@ pub(super) struct Coverage {
     early_request_count: u64,
     /// True if a request other than a read has succeeded before the end of the faults.
     has_early_update: bool,
+    /// The keys that were used before the end of the faults.
+    early_keys: BTreeSet<u64>,
+    /// The nodes that have returned a key after the faults.
+    key_sources: NodeSet,
     /// The counts begin with the first result after the faults, so that they leave out the recovery.
+    first_result_at: Option<TrueTime>,
     request_count: u64,
     result_count: u64,
     /// The groups without a result after the faults, each with its part of `request_count`.
@@ -69,6 +105,9 @@ impl Coverage {
             max_requests_per_result: MAX_REQUESTS_PER_RESULT,
             early_request_count: 0,
             has_early_update: false,
+            early_keys: BTreeSet::new(),
+            key_sources: NodeSet::EMPTY,
+            first_result_at: None,
             request_count: 0,
             result_count: 0,
             unserved: BTreeMap::new(),
@@ -76,24 +115,21 @@ impl Coverage {
         }
     }
 
-    fn groups_of(
-        &self,
-        request: Request,
-        client: Client,
-        node: NodeId,
-        server: Option<NodeId>,
-    ) -> Vec<Group> {
+    const fn caller(&self, client: Client, node: NodeId) -> Caller {
+        match self.callers {
+            Callers::AnyOf(_) => Caller::ClientOfModule(client),
+            Callers::Local(_) => Caller::Program(node),
+        }
+    }
+
+    fn groups_of(request: Request, caller: Caller, server: Option<NodeId>) -> Vec<Group> {
         let mut groups = vec![Group::Type(request.name())];
         groups.extend(request.key().map(|key| Group::Key(request.name(), key)));
         groups.extend(server.map(Group::Server));
-        // A client may ask only a replica that refuses writes, and may never have a lock to release.
-        if request.is_read()
-            || matches!(request, Request::Echo(_) | Request::Generate | Request::Acquire { .. })
-        {
-            groups.push(match self.callers {
-                Callers::AnyOf(_) => Group::ClientOfModule(request.name(), client),
-                Callers::Local(_) => Group::ClientProgram(request.name(), node),
-            });
+        if request.is_read() || matches!(request, Request::Echo(_) | Request::Generate) {
+            groups.push(Group::Caller(request.name(), caller));
+        } else if request != Request::Release {
+            groups.push(Group::Updates(caller));
         }
         groups
     }
@@ -105,43 +141,88 @@ impl Coverage {
             Callers::Local(clients) => calm.healed.difference(clients),
         };
         self.max_requests_per_result = MAX_REQUESTS_PER_RESULT.max(2 * u64::from(servers.len()));
-        self.unserved.retain(|group, _| match group {
-            Group::ClientProgram(_, node) => calm.healed.contains(*node),
-            _ => true,
-        });
+        self.unserved
+            .retain(|group, _| group.program().is_none_or(|node| calm.healed.contains(node)));
     }
 
     fn on_request(&mut self, request: Request, client: Client, node: NodeId) {
         match self.calm {
-            None => self.early_request_count += 1,
+            None => {
+                self.early_request_count += 1;
+                self.early_keys.extend(request.key());
+            }
             Some(calm) if !calm.healed.contains(node) => return,
             Some(_) => {}
         }
-        let counted = u64::from(self.result_count > 0);
+        let counted = u64::from(self.first_result_at.is_some());
         self.request_count += counted;
-        for group in self.groups_of(request, client, node, request.server()) {
+        for group in Self::groups_of(request, self.caller(client, node), request.server()) {
             if !self.served.contains(&group) {
                 *self.unserved.entry(group).or_default() += counted;
             }
         }
     }
 
-    fn on_result(&mut self, exchange: &Exchange<'_>) {
+    /// Takes back the count of a request that no server has seen. One slow request causes many of these.
+    fn on_busy_client(&mut self, exchange: &Exchange<'_>) {
+        let Exchange { request, client, node, server, asked_at, .. } = *exchange;
+        let is_covered = self.calm.is_some_and(|calm| calm.covers(exchange));
+        if !is_covered || self.first_result_at.is_none_or(|at| asked_at <= at) {
+            return;
+        }
+        self.request_count -= 1;
+        for group in Self::groups_of(request, self.caller(client, node), server) {
+            if let Some(count) = self.unserved.get_mut(&group) {
+                *count -= 1;
+            }
+        }
+    }
+
+    fn on_result(&mut self, exchange: &Exchange<'_>, now: TrueTime) {
         let Exchange { request, client, node, server, reply, .. } = *exchange;
+        // The check of linearizability no longer waits for such an answer.
+        if request.key().is_some() && now.since(exchange.asked_at) > MAX_LATENESS {
+            return;
+        }
+        let caller = self.caller(client, node);
+        if reply.is_update() {
+            self.serve(Group::Updates(caller));
+        }
         let Some(calm) = self.calm else {
-            let has_no_effect =
-                request.is_read() || matches!(reply, Reply::Error { .. } | Reply::ReleaseOk);
-            self.has_early_update |= !has_no_effect;
+            self.has_early_update |=
+                reply.is_update() || matches!(reply, Reply::EchoOk(_) | Reply::GenerateOk(_));
             return;
         };
         if !calm.covers(exchange) {
             return;
         }
+        self.first_result_at.get_or_insert(now);
         self.result_count += 1;
-        for group in self.groups_of(request, client, node, server) {
-            self.unserved.remove(&group);
-            self.served.insert(group);
+        for group in Self::groups_of(request, caller, server) {
+            if group != Group::Updates(caller) {
+                self.serve(group);
+            }
         }
+        let source = if self.callers.are_local() { server } else { Some(node) };
+        if let (Request::Read { key }, Some(source)) = (request, source) {
+            self.on_key_read(key, source);
+        }
+    }
+
+    /// Keeps the run going until a node that answers reads has returned each key.
+    fn on_key_read(&mut self, key: u64, source: NodeId) {
+        if !self.key_sources.contains(source) {
+            self.key_sources.insert(source);
+            for early_key in &self.early_keys {
+                self.unserved.insert(Group::KeyOnNode(*early_key, source), 0);
+            }
+        }
+        self.unserved.remove(&Group::KeyOnNode(key, source));
+    }
+
+    fn serve(&mut self, group: Group) {
+        self.unserved.remove(&group);
+        self.served.insert(group);
     }
 
     const fn has_enough_results(&self) -> bool {
@@ -150,13 +231,11 @@ impl Coverage {
 
     /// Returns true if a server that need not serve explains that the group has no result.
     fn is_excused(&self, group: Group, calm: Calm) -> bool {
-        match group {
-            Group::Server(node) => self.exited_servers.contains(node),
-            Group::ClientProgram(..) => {
-                calm.has_unhealed_servers || !self.exited_servers.is_empty()
-            }
-            Group::Type(_) | Group::Key(..) | Group::ClientOfModule(..) => false,
+        if let Group::Server(node) = group {
+            return self.exited_servers.contains(node);
         }
+        let has_absent_servers = calm.has_unhealed_servers || !self.exited_servers.is_empty();
+        group.program().is_some() && has_absent_servers
     }
 
     /// Reports only the worst group, because there can be thousands.
@@ -166,13 +245,12 @@ impl Coverage {
             .iter()
             .max_by_key(|(group, count)| (!self.is_excused(**group, calm), **count));
         let Some((&group, count)) = worst else { return };
-        let text = format!("after the faults, no {group} had a result");
         let is_beyond_chance =
             count * self.result_count >= EXPECTED_RESULTS * self.request_count.max(1);
         if is_beyond_chance && !self.is_excused(group, calm) {
-            judge.untested(text);
+            judge.untested(group.describe_lack());
         } else {
-            judge.note(text);
+            judge.note(group.describe_lack());
         }
     }
 }
@@ -195,10 +273,11 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Coverage {
         if let Event::Asked { client, to, call, .. } = *event {
             self.on_request(*call, client, to.node);
         }
-        if let Some(exchange) = self.requests.follow(event, view.now())
-            && exchange.reply.is_result_of(exchange.request)
-        {
-            self.on_result(&exchange);
+        let Some(exchange) = self.requests.follow(event, view.now()) else { return };
+        if exchange.reply.is_result_of(exchange.request) {
+            self.on_result(&exchange, view.now());
+        } else if *exchange.reply == Reply::busy() {
+            self.on_busy_client(&exchange);
         }
     }
 
@@ -219,7 +298,8 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Coverage {
             judge.untested(format!(
                 "after the faults, fewer than one request in {count} had a result"
             ));
-        } else if self.result_count > 0 {
+        }
+        if self.result_count > 0 {
             self.judge_groups(calm, judge);
         }
     }

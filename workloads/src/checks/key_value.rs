@@ -9,8 +9,8 @@ pub(super) const LINEARIZABLE: Property = Property::invariant(
     "one order of all operations on a key explains their results, including the errors 20 and 22",
 );
 
-/// A client program that takes longer is restarted.
-const MAX_LATENESS: Span = Span::secs(10);
+/// The time for which the check waits for an answer after its timeout. A client program that takes longer is restarted.
+pub(super) const MAX_LATENESS: Span = Span::secs(10);
 
 pub(super) fn check<M: Machine<Call = Request, Reply = Reply>>() -> Box<dyn Check<M>> {
     let check = Linearizability::new(&LINEARIZABLE, Store, CheckerBudget::default());

@@ -38,6 +38,12 @@ fn run(variant: Variant, scenario: &Scenario, seed_count: u64) -> Vec<Outcome> {
     outcomes
 }
 
+/// Runs so many seeds, in which each request goes to a random node.
+fn run_as_module(variant: Variant, scenario: &Scenario, seed_count: u64) -> Vec<Outcome> {
+    let prepared = register(Toy { variant, is_local: false }).prepare(scenario).unwrap();
+    (0..seed_count).map(|seed| prepared.run(seed)).collect()
+}
+
 fn assert_held(outcomes: &[Outcome], properties: &[&str]) {
     for outcome in outcomes {
         assert_eq!(outcome.observed, Observed::Held, "{}: {:?}", outcome.seed, outcome.violation);

@@ -45,8 +45,16 @@ pub(crate) enum Variant {
     RefusesOneKey,
     RefusesReleases,
     LocksForOneClient,
+    /// Answers the reads of one client, but never lets it write or hold the lock.
+    RefusesUpdatesOfOneClient,
+    /// Reads through the node 2 lack the first element, and from 7 s on they are refused, as by a deposed leader. This is sound.
+    StepsDown,
+    /// Acknowledges no element between 3 s and 13 s, and keeps none of the later ones.
+    LosesLateElements,
     /// Forgets one key at the end of the faults.
     LosesOneKey,
+    /// From the end of the faults until its next write, one key is missing for the reads through the node 2.
+    LosesOneKeyForOneNode,
     /// Answers each read only after the next request of its client. This is sound.
     ReadsSlowly,
     ReadsSlowlyAndWrongly,
@@ -79,6 +87,7 @@ pub(crate) struct Node {
     holder: Option<Holder>,
     token: u64,
     has_lost_key: bool,
+    hidden_key: Option<u64>,
     has_turned: bool,
     /// True from 7 s on.
     is_past_faults: bool,
@@ -100,6 +109,9 @@ impl Node {
             Variant::RefusesOneClient => client == Client(1),
             Variant::RefusesOneKey => request == Request::Read { key: 3 },
             Variant::RefusesReleases => request == Request::Release,
+            Variant::RefusesUpdatesOfOneClient => {
+                client == Client(1) && !["read", "acquire", "release"].contains(&request.name())
+            }
             _ => false,
         }
     }
@@ -116,6 +128,10 @@ impl Node {
     fn add(&mut self, variant: Variant, element: u64, now: LocalTime) -> Reply {
         if variant == Variant::ForgetsAndRefusesAdds && self.has_turned {
             return Reply::refusal("the disk is full");
+        }
+        if variant == Variant::LosesLateElements && self.has_turned {
+            let is_late = self.age(now) > Span::secs(13);
+            return if is_late { Reply::AddOk } else { Reply::refusal("no leader") };
         }
         if variant == Variant::StartsLate && !self.is_past_faults {
             return Reply::refusal("no leader");
@@ -142,7 +158,7 @@ impl Node {
         for (index, (element, added_at)) in self.elements.iter().enumerate() {
             let is_hidden = match variant {
                 Variant::Lagging | Variant::FallsSilent => now.since(*added_at) <= Span::secs(3),
-                Variant::LosesForOneNode => node == NodeId(2) && index == 0,
+                Variant::LosesForOneNode | Variant::StepsDown => node == NodeId(2) && index == 0,
                 Variant::CatchesUpLate => node == NodeId(2) && self.age(now) < Span::millis(15_500),
                 Variant::Relapses => {
                     self.is_past_faults && self.request_count.is_multiple_of(3) && index == 0
@@ -227,7 +243,27 @@ impl Machine for Node {
                 {
                     self.has_lost_key = self.values.pop_last().is_some();
                 }
+                if variant == Variant::LosesOneKeyForOneNode
+                    && self.age(now) > Span::secs(6)
+                    && !self.has_lost_key
+                {
+                    self.has_lost_key = true;
+                    self.hidden_key = self.values.keys().nth(self.values.len() / 2).copied();
+                }
+                let source = request.server().unwrap_or(from.node);
                 let reply = match request.without_server() {
+                    Request::ReadElements
+                        if variant == Variant::StepsDown
+                            && from.node == NodeId(2)
+                            && self.is_past_faults =>
+                    {
+                        Reply::refusal("no leader")
+                    }
+                    Request::Read { key }
+                        if source == NodeId(2) && self.hidden_key == Some(key) =>
+                    {
+                        Reply::ReadOk(None)
+                    }
                     request if self.refuses(variant, client, request) => {
                         Reply::refusal("no leader")
                     }
@@ -250,11 +286,17 @@ impl Machine for Node {
                     Request::Read { key } => Reply::ReadOk(self.values.get(&key).copied()),
                     Request::Write { key, value } => {
                         self.values.insert(key, value);
+                        self.hidden_key.take_if(|hidden_key| *hidden_key == key);
                         Reply::WriteOk
                     }
                     Request::Cas { key, from, to } => self.compare_and_set(key, from, to),
                     Request::Acquire { .. }
                         if variant == Variant::LocksForOneClient && client != Client(0) =>
+                    {
+                        error(11)
+                    }
+                    Request::Acquire { .. }
+                        if variant == Variant::RefusesUpdatesOfOneClient && client == Client(1) =>
                     {
                         error(11)
                     }

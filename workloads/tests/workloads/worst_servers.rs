@@ -1,7 +1,7 @@
 //! Stores that do as little as they can, or are wrong for only one node, client or key. None may pass in silence.
 
 use crate::store::Variant;
-use crate::{assert_failed, faults, run, scenario};
+use crate::{assert_failed, faults, run, run_as_module, scenario};
 use interregnum_sim::run::verdict::{Verdict, judge};
 use interregnum_sim::scenario::Scenario;
 use serde_json::json;
@@ -89,7 +89,10 @@ fn a_store_that_refuses_most_requests_or_one_client_does_not_pass() {
 fn an_inconclusive_run_names_the_requests_that_lack_results() {
     for (variant, workload, text) in [
         (Variant::RefusesMost, "unique-ids", "fewer than one request in 10"),
-        (Variant::RefusesOneClient, "set", "no `read` of "),
+        (Variant::RefusesOneClient, "unique-ids", "no `generate` of "),
+        (Variant::RefusesUpdatesOfOneClient, "set", "no update of "),
+        (Variant::RefusesUpdatesOfOneClient, "lin-kv", "no update of "),
+        (Variant::RefusesUpdatesOfOneClient, "lock", "no update of "),
         (Variant::RefusesOneKey, "lin-kv", "no `read` of the key 3"),
         (Variant::StartsLate, "set", "no update succeeded"),
         (Variant::RefusesReleases, "lock", "no `release`"),
@@ -110,4 +113,26 @@ fn a_reply_after_the_timeout_is_judged() {
     let scenario = without_faults("lin-kv");
     assert_failed(&run(Variant::ReadsSlowlyAndWrongly, &scenario, 2), "W8", "NoKey");
     crate::assert_held(&run(Variant::ReadsSlowly, &scenario, 2), &["W8"]);
+}
+
+#[test]
+fn no_write_hides_a_key_that_one_node_has_lost() {
+    let scenario = scenario("lin-kv", &json!({ "workload": { "name": "lin-kv", "keys": 20 } }));
+    assert_failed(&run_as_module(Variant::LosesOneKeyForOneNode, &scenario, 10), "W8", "NoKey");
+}
+
+#[test]
+fn the_stale_read_of_a_deposed_leader_is_no_loss() {
+    let scenario = without_faults("set");
+    for outcome in run_as_module(Variant::StepsDown, &scenario, 3) {
+        assert_eq!(judge(&scenario, &outcome).verdict, Verdict::Passed, "{:?}", outcome.caveats);
+    }
+}
+
+#[test]
+fn an_element_from_the_end_of_the_recovery_must_not_be_lost() {
+    for (workload, property) in [("set", "W11"), ("broadcast", "W7")] {
+        let outcomes = run(Variant::LosesLateElements, &without_faults(workload), 2);
+        assert_failed(&outcomes, property, " acknowledged ");
+    }
 }
