@@ -29,8 +29,18 @@ fn a_loss_on_one_replica_fails_but_a_lag_passes() {
         let failure = replicated_set("skipping", client).run(run, 1).stdout;
         assert_has(&failure, "acknowledged elements are lost for some reads");
         assert_has(&failure, read);
-        replicated_set("lagging", client).run(run, 0);
+        let pass = replicated_set("lagging", client).run(run, 0).stdout;
+        assert!(!pass.contains("may go unnoticed"), "{pass}");
     }
+}
+
+#[test]
+fn the_result_says_so_if_the_final_reads_avoid_a_server() {
+    let folder = replicated_set("skipping", "older-client");
+    folder.edit("p.json", |file| file["client"]["count"] = json!(1));
+    folder.edit("down.json", |scenario| scenario["cluster"]["nodes"] = json!(3));
+    let pass = folder.run("run down.json --programs p.json --format json", 0).stdout;
+    assert_has(&pass, "a loss on one server may go unnoticed");
 }
 
 #[test]

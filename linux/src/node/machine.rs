@@ -81,7 +81,8 @@ impl Process {
         &self.lines
     }
 
-    /// Returns true if this life has printed the line of [`ready_when_prints`](super::Program::ready_when_prints), or needs none.
+    /// Returns true if this life has printed the line of [`ready_when_prints`](super::Program::ready_when_prints). Without
+    /// such a line, it must have run for the time of [`ready_after`](super::Program::ready_after).
     #[must_use]
     pub const fn is_ready(&self) -> bool {
         self.is_ready
@@ -241,6 +242,12 @@ impl Process {
         self.kernel.net.hosts.own
     }
 
+    /// Returns zero if a line shows when the program is ready.
+    pub(super) fn assumed_start_time(&self) -> Span {
+        let program = &self.version.program;
+        if program.ready.is_some() { Span::ZERO } else { program.assumed_start_time }
+    }
+
     pub(super) const fn has_accepted(&self) -> bool {
         self.kernel.has_accepted
     }
@@ -295,8 +302,9 @@ impl Process {
         }
         let program = &self.version.program;
         if !self.is_ready && program.ready.is_none() {
-            if self.elapsed < program.assumed_start_time {
-                return Some(program.assumed_start_time - self.elapsed);
+            let ready_at = self.started_at + program.assumed_start_time;
+            if self.elapsed < ready_at {
+                return Some(ready_at - self.elapsed);
             }
             self.become_ready();
         }
@@ -442,7 +450,8 @@ impl Process {
             cx.probe(interregnum_testkit::ENDS_AT_START);
         }
         if !has_obeyed {
-            let exit = Exit { ending, is_orderly: self.is_ready && ending == Ending::Exited(0) };
+            let may_be_ready = self.is_ready || program.ready.is_none();
+            let exit = Exit { ending, is_orderly: may_be_ready && ending == Ending::Exited(0) };
             with_history(self.node(), |history| history.latest_exit = Some(exit));
             with_run(|run| run.exit_count += 1);
         }
@@ -504,7 +513,7 @@ impl Process {
         let Some(client) = &mut self.client else { return };
         match client.admit(id, request, node, self.elapsed) {
             Admission::Input(line) => self.kernel.write_input(&line),
-            Admission::Busy => cx.reply(id, Reply::refusal("the client is still busy")),
+            Admission::Busy => cx.reply(id, Reply::busy()),
             Admission::Stuck => {
                 let what = client.describe_delay();
                 cx.reply(id, Reply::refusal("the client is restarted"));

@@ -264,7 +264,7 @@ impl Program {
         Self { ready: Some(compile(pattern)), ..self }
     }
 
-    /// Says that a program without [`Self::ready_when_prints`] is ready this long after the start of the run. The default is
+    /// Says that a program without [`Self::ready_when_prints`] is ready this long after each of its starts. The default is
     /// zero. Without a line, the test cannot notice that such a program hangs after a restart.
     pub fn ready_after(self, time: Span) -> Self {
         Self { assumed_start_time: time, ..self }

@@ -1,7 +1,8 @@
 //! The rule that each healed server runs and is ready after the faults, even if the others can serve without it.
 //!
 //! A server that has restarted is *awaited* until it has stayed ready for [`STEADY_TIME`] in the calm phase. The run goes on for
-//! that. If a correct server could behave in the same way, the server has an [`Excuse`], and the result gets only a note.
+//! that. If a correct server could behave in the same way, the server has an [`Excuse`], and the result gets only a note. If
+//! nothing shows whether a silent server works, the run is inconclusive.
 
 use super::machine::{MAX_START_TIME, Process};
 use super::run::{failure_of, with_history, with_run};
@@ -26,6 +27,8 @@ pub(super) struct Recovery {
     unhealed: NodeSet,
     /// The nodes whose synced data a fault has damaged.
     damaged: NodeSet,
+    /// The nodes that have accepted a connection in any of their lives.
+    listeners: NodeSet,
     durable_places: BTreeSet<(NodeId, DiskPlace)>,
     awaited: BTreeMap<NodeId, Awaited>,
     /// The number of servers that were still awaited at the end of the run.
@@ -42,6 +45,9 @@ struct Awaited {
     has_accepted: bool,
     /// The nodes to which it has sent packets during this wait.
     peers: NodeSet,
+    /// True if it has got a packet during this wait.
+    is_called: bool,
+    assumed_start_time: Span,
 }
 
 #[derive(Clone, Copy)]
@@ -73,16 +79,20 @@ impl Awaited {
     }
 
     fn keeps_running(&self, now: TrueTime) -> bool {
-        self.exit_times.last().is_none_or(|at| now.since(*at) >= EXCUSED_TIME)
+        let quiet_time = EXCUSED_TIME + self.assumed_start_time;
+        self.exit_times.last().is_none_or(|at| now.since(*at) >= quiet_time)
     }
 
     /// Continues the name of the node.
     fn describe(&self, node: NodeId, now: TrueTime) -> String {
         let waited = Span::secs(now.since(self.since).as_nanos() / 1_000_000_000);
         match with_history(node, |history| history.latest_exit) {
-            Some(exit) if self.exit_times.len() > 1 && !self.keeps_running(now) => format!(
-                "never stays ready for {STEADY_TIME} after the faults: it ends {} times in {waited}, and the last time it {}",
-                self.exit_times.len(),
+            Some(exit) if !self.keeps_running(now) => format!(
+                "never stays ready for {STEADY_TIME} after the faults: it ends {} in {waited}, and the last time it {}",
+                match self.exit_times.len() {
+                    1 => "once".to_owned(),
+                    count => format!("{count} times"),
+                },
                 exit.ending
             ),
             _ => format!(
@@ -146,13 +156,20 @@ impl Recovery {
         if let Some(server) = self.awaited.get_mut(&from) {
             server.peers.insert(to);
         }
+        if let Some(server) = self.awaited.get_mut(&to) {
+            server.is_called = true;
+        }
     }
 
     pub(super) fn see_state(&mut self, node: NodeId, process: &Process) {
+        if process.has_accepted() {
+            self.listeners.insert(node);
+        }
         if process.has_finished() {
             self.awaited.remove(&node);
         } else if let Some(server) = self.awaited.get_mut(&node) {
             server.has_accepted = process.has_accepted();
+            server.assumed_start_time = process.assumed_start_time();
             if process.is_ready() {
                 server.ready_since.get_or_insert(self.now);
             }
@@ -182,7 +199,8 @@ impl Recovery {
 
     fn is_given_up(&self, node: NodeId, now: TrueTime) -> bool {
         let server = &self.awaited[&node];
-        let is_nearly_steady = server.ready_since.is_some() && server.keeps_running(now);
+        let will_be_ready = server.ready_since.is_some() || server.assumed_start_time > Span::ZERO;
+        let is_nearly_steady = will_be_ready && server.keeps_running(now);
         now.since(server.since) >= EXCUSED_TIME
             && !is_nearly_steady
             && self.excuse_of(node, now).is_some()
@@ -195,7 +213,8 @@ impl Recovery {
 
     pub(super) fn needs_overtime(&self, now: TrueTime) -> bool {
         self.awaited.iter().any(|(node, server)| {
-            let has_time = now.since(server.since) < MAX_START_TIME + STEADY_TIME;
+            let limit = MAX_START_TIME + server.assumed_start_time + STEADY_TIME;
+            let has_time = now.since(server.since) < limit;
             has_time && !server.is_steady(now) && !self.is_given_up(*node, now)
         })
     }
@@ -203,11 +222,20 @@ impl Recovery {
     pub(super) fn finish(&mut self, report: &mut Report) {
         for (&node, server) in &self.awaited {
             self.unready_count += 1;
+            let host = with_history(node, |history| history.host.clone());
             if let Some(excuse) = self.excuse_of(node, self.now) {
-                let host = with_history(node, |history| history.host.clone());
                 let reason = excuse.reason();
                 report.note(format!(
                     "{host} is not ready after the faults; that is no failure, because {reason}"
+                ));
+                continue;
+            }
+            // A job that prepares the cluster may print its line only once, and then has nothing to do.
+            let leaves_callers_waiting = self.listeners.contains(node) && server.is_called;
+            if server.keeps_running(self.now) && !leaves_callers_waiting {
+                report.untested(format!(
+                    "{host} does not print the line of `ready_when_prints` after its restart, so it may hang; if only its \
+                     first start prints that line, use `ready_after` instead"
                 ));
                 continue;
             }

@@ -1,6 +1,7 @@
 //! The system `programs`. It is a [`Simulation`], as a Rust test of programs is, so this file has only the differences.
 
 use super::kinds::InstalledKind;
+use super::preferred_servers::PreferredServers;
 use crate::node::installation::Config;
 use crate::node::machine::Process;
 use crate::node::simulation::add_programs;
@@ -100,7 +101,11 @@ impl Frontend<Process> for Command {
         system: &ProgramsSystem,
         setup: &Setup<'_, ProgramsSystem>,
     ) -> Vec<Box<dyn Check<Process>>> {
-        checks(setup.load, Callers::Local(client_nodes(system)), setup.settings.recovery.0)
+        let callers = Callers::Local(client_nodes(system));
+        let mut checks = checks(setup.load, callers, setup.settings.recovery.0);
+        let kinds = system.node_kinds().iter().map(|kind| kind.nodes).collect();
+        checks.push(PreferredServers::new(kinds).into_check());
+        checks
     }
 
     fn calm_bound(setup: &Setup<'_, ProgramsSystem>) -> Span {

@@ -5,10 +5,12 @@
 //! | `file` | the fields of the file |
 //! | `kinds`, `programs` | their checks, and the programs that they describe |
 //! | `definition` | the settings, clients and defaults in which the command differs from a Rust test |
+//! | `preferred_servers` | the note about a client that ignores the server which a read prefers |
 
 mod definition;
 mod file;
 mod kinds;
+mod preferred_servers;
 mod programs;
 
 use definition::system_of;

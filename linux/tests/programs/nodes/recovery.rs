@@ -72,14 +72,30 @@ fn a_server_that_syncs_its_id_starts_again_in_200_seeds() {
 }
 
 #[test]
-fn a_server_fails_if_it_hangs_or_exits_soon_after_its_line() {
-    for (script, part) in [
-        ("say recovers", "is not ready within 63s after the faults"),
-        ("say ready; sleep 2500; exit 1", "never stays ready for 3s"),
-    ] {
-        let outcome = outcome_of(later(steps(script).restarted()), [crash()]);
-        assert_contains(&outcome.violation.expect(script).what, &[part]);
+fn a_server_fails_if_it_exits_soon_after_it_is_ready() {
+    let with_line = steps("say ready; sleep 2500; exit 1");
+    let without_line = probe("files-script").arg("sleep 9000; exit 1").ready_after(Span::secs(8));
+    for program in [with_line, without_line] {
+        let outcome = outcome_of(later(program.restarted()), [crash()]);
+        assert_contains(&outcome.violation.unwrap().what, &["never stays ready for 3s"]);
     }
+}
+
+#[test]
+fn a_server_fails_if_it_hangs_and_leaves_its_callers_waiting() {
+    let test = clients::register_test(clients::server().upgraded_in_life(2, steps("say recovers")))
+        .faults([during(Fault::crash(2.into()), 1500, 100)]);
+    let outcome = prepared(test.lasting(Span::secs(2))).run(0);
+    assert!(outcome.violation.is_some());
+    assert_eq!(outcome.counts["programs_not_ready"], 1);
+    assert!(outcome.caveats.is_empty(), "{:?}", outcome.caveats);
+}
+
+#[test]
+fn a_job_that_prints_its_line_only_once_makes_the_run_inconclusive() {
+    let outcome = outcome_of(later(steps("say all is done")), [crash()]);
+    assert!(outcome.violation.is_none(), "{:?}", outcome.violation);
+    assert_contains(&format!("{:?}", outcome.caveats), &["too little was tested", "`ready_after`"]);
 }
 
 #[test]
@@ -89,6 +105,7 @@ fn a_server_may_start_slowly_or_need_several_starts_or_exit_now_and_then() {
         later(steps("exit 1").restarted()).upgraded_in_life(10, steps("say ready")),
         later(steps("say ready; sleep 3200; exit 1").restarted()),
         later(steps("exit 0").may_finish()),
+        later(probe("files-script").arg("say starts").ready_after(Span::secs(70))),
     ] {
         let outcome = outcome_of(program, [crash()]);
         assert!(outcome.violation.is_none(), "{:?}", outcome.violation);
@@ -109,7 +126,7 @@ fn a_server_with_damaged_data_may_refuse_to_start() {
 fn a_torn_sector_is_an_excuse_only_if_it_had_synced_data() {
     for (sector, is_excuse) in [(0, true), (1, false)] {
         let first = steps(&format!("open f; write a; sync; pwrite {sector} bb; say ready"));
-        let test = Process::nodes(1, first.upgraded_in_life(2, steps("say recovers")));
+        let test = Process::nodes(1, first.upgraded_in_life(2, steps("exit 1").restarted()));
         let test = prepared(test.faults([during(Fault::torn_write(Target::All), 500, 100)]));
         let outcomes = Vec::from_iter((0..8).map(|seed| test.run(seed)));
         assert!(outcomes.iter().any(|outcome| outcome.counts.contains_key("damaged")));
