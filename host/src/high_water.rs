@@ -3,7 +3,6 @@
 //! The count is written after the other file is durable, so it is never too high. Unless it is synced, it may be half a
 //! minute old after a power failure. A damaged count is zero, and so refuses nothing.
 
-use crate::disk::sync_folder;
 use interregnum_core::encoded::checksum;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
@@ -42,7 +41,7 @@ impl HighWaterMark {
         let is_new = !self.0.exists();
         let _ = self.write(count).and_then(|file| file.sync_data());
         if is_new && let Some(folder) = self.0.parent() {
-            let _ = sync_folder(folder);
+            let _ = File::open(folder).and_then(|folder| folder.sync_all());
         }
     }
 

@@ -154,6 +154,12 @@ impl<'t> Coverage<'t> {
         judgement.verdict
     }
 
+    /// Returns each caveat of the passed runs, as in `in 3 runs: TEXT`.
+    pub(crate) fn notes(&self) -> Vec<String> {
+        let notes = self.notes.iter();
+        notes.map(|(note, count)| format!("in {}: {note}", format_count(*count, "run"))).collect()
+    }
+
     pub(crate) fn summary(&self, scenario: &Scenario) -> String {
         let Self { seeds, inconclusive_count, starved_count, .. } = self;
         let events = format_count(self.event_count, "event");
@@ -173,9 +179,6 @@ impl<'t> Coverage<'t> {
         add("checked", checked.into_iter().map(runs).collect());
         let counts = self.program_counts.iter();
         add("counted", counts.map(|(name, count)| format!("{name} {count}")).collect());
-        for (note, count) in &self.notes {
-            add(&format!("in {}", format_count(*count, "run")), vec![note.clone()]);
-        }
         let kinds = self.kinds_by_effect(scenario);
         add("faults with an effect", kinds.with_effect);
         add("reached", self.probes.iter().map(|(name, count)| format!("{name} {count}")).collect());

@@ -163,7 +163,7 @@ impl<M: Machine> Simulation<M> {
     /// faults of clocks.
     ///
     /// `change` gets the scenario of all other calls, earlier and later ones. If it overrides a value that another method
-    /// sets, the test fails.
+    /// sets, the test fails. It does not see the file of [`Self::based_on_file`], to which its changes are added afterwards.
     pub fn edit_scenario(mut self, change: impl Fn(&mut Scenario) + Send + Sync + 'static) -> Self {
         self.requests.editors.push(Arc::new(change));
         self

@@ -144,8 +144,8 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     fn completed_kinds(&self) -> Vec<NodeKind> {
         let mut kinds = self.node_kinds.0.clone();
         for kind in &mut kinds {
-            kind.is_store = self.has_store && kind.name == store::KIND;
-            kind.has_requested_faults = kind.is_store && self.named_service_faults.is_some();
+            let is_store = self.has_store && kind.name == store::KIND;
+            kind.has_requested_faults = is_store && self.named_service_faults.is_some();
             if let Some(count) = self.needed_nodes.get(kind.name) {
                 kind.needed = (*count).into();
             } else if self.needs_all_nodes {

@@ -2,6 +2,7 @@
 
 use crate::frontend::Frontend;
 use crate::programs;
+use crate::property_time::PropertyTime;
 use crate::simulation::{NodeKinds, Simulation};
 use interregnum_core::WallTime;
 use interregnum_sim::check::RoleTimeline;
@@ -202,7 +203,14 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
             let kind = self.node_kinds.iter().filter(|(name, _)| *name == role);
             return kind.flat_map(|(_, nodes)| nodes.iter()).map(ProcessId::main).collect();
         };
-        view.processes().filter(|process| view.machine(*process).is_some_and(&**has_role)).collect()
+        let mut holders = Vec::new();
+        for process in view.processes() {
+            let _time = PropertyTime::begin(view, process.node);
+            if view.machine(process).is_some_and(&**has_role) {
+                holders.push(process);
+            }
+        }
+        holders
     }
 
     fn only_simulated(&self, setup: &Setup<'_, Self>) -> Option<String> {

@@ -14,7 +14,7 @@ use interregnum_sim::check::common::{PROGRAMS_RUN, REPEATABLE};
 use interregnum_sim::check::planted_bugs::DEVIATIONS;
 use interregnum_sim::registry::{AnySystem, LoadedScenario, Registry, load_scenario, register};
 use interregnum_sim::run::monitor::NoMonitor;
-use interregnum_sim::run::outcome::Outcome;
+use interregnum_sim::run::outcome::{Outcome, Violation};
 use interregnum_sim::run::panics::with_silent_panics;
 use interregnum_sim::run::verdict::Verdict;
 use interregnum_sim::scenario::{
@@ -181,12 +181,13 @@ fn requested_bug(system: &dyn AnySystem) -> Result<BugChoice, String> {
     }
 }
 
-/// Returns true if the user has asked for the running test by its name. `cargo nextest` names every test itself.
+/// Returns true if the user has asked for the running test by its name. `cargo nextest` names every test, and would hide
+/// a warning.
 fn is_named_in_command() -> bool {
     let thread = thread::current();
     let path = thread.name().unwrap_or("main");
     let name = path.rsplit("::").next().unwrap_or(path);
-    variable("NEXTEST").is_none() && env::args_os().any(|word| word == path || word == name)
+    env::args_os().any(|word| word == path || word == name)
 }
 
 /// Prints a warning about the running test. `cargo test` would hide `eprintln!` if the test passes.
@@ -288,6 +289,9 @@ impl Test<'_> {
             return Err(format!("{miss}\n{}{}", coverage.summary(scenario), failures.lines()));
         }
         warn_if_missed(choice, &coverage);
+        for note in coverage.notes() {
+            warn(&format!("has a note {note}"));
+        }
         print!("{}{}", coverage.summary(scenario), failures.lines());
         if let Some(time) = self.system.take_processor_time() {
             println!("  {time}");
@@ -468,6 +472,7 @@ impl Test<'_> {
         let mut has_acted = false;
         let mut events = 0;
         let mut dropped = 0;
+        let mut early_end = None;
         let caught = self.find(&loaded, (seeds, RepeatedRuns::Failed), |outcome| {
             events += outcome.events;
             has_acted |= outcome.counts.contains_key(DEVIATIONS);
@@ -475,17 +480,24 @@ impl Test<'_> {
                 outcome.violation.as_ref().is_some_and(|it| it.invariant == REPEATABLE.id);
             dropped += u64::from(is_dropped);
             let is_new = known_as(self.known.as_deref().unwrap_or_default(), outcome).is_empty();
+            // Another seed may show that the program has worked.
+            if has_ended_at_start(outcome) {
+                early_end = outcome.violation.clone();
+                return false;
+            }
             outcome.violation.is_some() && !is_dropped && is_new
         })?;
+        // In both cases, the program may have failed for a mistake in its command.
         if let Some(outcome) = &caught
             && let Some(violation) = &outcome.violation
             && violation.invariant == PROGRAMS_RUN.id
-            && let Some(reason) = describe_failed_start(outcome)
+            && outcome.was_never_ready()
         {
-            return Err(format!(
-                "with the planted bug `{bug}`, {reason}, so the bug does not count as caught: {}",
-                violation.what
-            ));
+            return Err(describe_failed_start(bug, "a program never becomes ready", violation));
+        }
+        if let (None, Some(violation)) = (&caught, &early_end) {
+            let reason = "a program ends at its start, and has no `ready_when_prints` to show that it has worked";
+            return Err(describe_failed_start(bug, reason, violation));
         }
         match caught {
             Some(Outcome { seed, faults, violation, .. }) => {
@@ -505,18 +517,17 @@ impl Test<'_> {
     }
 }
 
-/// Returns the reason if a program may have failed for a mistake in its command, and not for its planted bug.
-fn describe_failed_start(outcome: &Outcome) -> Option<&'static str> {
+fn has_ended_at_start(outcome: &Outcome) -> bool {
     let has_served = outcome.counts.get("served").is_some_and(|count| *count > 0);
-    if outcome.was_never_ready() {
-        Some("a program never becomes ready")
-    } else if !has_served && outcome.counts.contains_key(&format!("probe:{ENDS_AT_START}")) {
-        Some(
-            "a program ends at its start, and has no `ready_when_prints` to show that it has worked",
-        )
-    } else {
-        None
-    }
+    let has_ended = outcome.violation.as_ref().is_some_and(|it| it.invariant == PROGRAMS_RUN.id);
+    has_ended && !has_served && outcome.counts.contains_key(&format!("probe:{ENDS_AT_START}"))
+}
+
+fn describe_failed_start(bug: &str, reason: &str, violation: &Violation) -> String {
+    format!(
+        "with the planted bug `{bug}`, {reason}, so the bug does not count as caught: {}",
+        violation.what
+    )
 }
 
 fn requested_effort() -> Result<Effort, String> {

@@ -4,7 +4,6 @@ use crate::c_library::direct_calls;
 use crate::c_library::processes::end_with;
 use crate::c_library::signals::watch_fatal_signals;
 use crate::c_library::threads::lend_to_new_thread;
-use crate::notes::Note;
 use crate::packet::{Content, Packet};
 use crate::run::{self, Cleanup, Purpose, Run};
 use crate::{cleanup, log_records, panics, spans, world};
@@ -13,23 +12,19 @@ use interregnum_net::{Computers, Message, PrintedRun, step_seconds};
 use interregnum_sim::cluster::{Kernels, OperatingSystem};
 use interregnum_sim::scenario::SocketFault;
 use interregnum_testkit::PropertyTime;
-use std::any::Any;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, Once, OnceLock, PoisonError};
+use std::sync::{Arc, Once};
 use std::time::Duration;
 use std::{env, panic, thread};
 
 /// That of a main thread. Futures are large without optimisation.
 const STACK_BYTES: usize = 8 << 20;
 
-/// The panic that has ended a run, until it is passed on.
-type Refusal = Mutex<Option<Box<dyn Any + Send>>>;
-
 #[derive(Debug)]
 pub(crate) struct Linux {
     test: String,
-    /// It is set by the rehearsal of seed 0, which comes before that of the first seed.
-    refusal_of_seed_0: OnceLock<Option<Refusal>>,
+    /// It comes before the rehearsal of the first seed.
+    rehearsal_of_seed_0: Once,
     rehearsal: Once,
     printed_run: PrintedRun,
     /// False once a destructor could not end. Each such destructor costs a thread, so later runs leak their memory instead.
@@ -40,7 +35,7 @@ impl Linux {
     pub(crate) fn new() -> Self {
         Self {
             test: thread::current().name().unwrap_or("main").to_owned(),
-            refusal_of_seed_0: OnceLock::new(),
+            rehearsal_of_seed_0: Once::new(),
             rehearsal: Once::new(),
             printed_run: PrintedRun::of_present_test(),
             runs_destructors: AtomicBool::new(true),
@@ -55,9 +50,6 @@ impl Linux {
             log_records::enable();
         });
         let run = Run::new(self.replay_lines(seed), purpose);
-        if let Some(Some(_)) = self.refusal_of_seed_0.get() {
-            run.notes().insert(Note::RefusedRehearsal);
-        }
         let own_run = Arc::clone(&run);
         let work = move || {
             run::replace(Some(own_run));
@@ -139,23 +131,20 @@ impl OperatingSystem<Packet> for Linux {
     }
 
     fn set_shared_values(&self, seed: u64, rehearse: &(dyn Fn() + Sync)) {
-        let refusal = self.refusal_of_seed_0.get_or_init(|| {
+        self.rehearsal_of_seed_0.call_once_force(|_| {
             if seed == 0 {
                 self.rehearsal.call_once(|| ());
             }
             let work = || self.in_new_thread(seed, Purpose::Rehearsal, rehearse);
-            let panic = panic::catch_unwind(panic::AssertUnwindSafe(work)).err()?;
-            Some(Mutex::new(Some(panic)))
-        });
-        // The code that sets a `static` is refused only once. But seed 0 must not end a test that has only other seeds.
-        if seed == 0
-            && let Some(refusal) = refusal
-        {
-            let panic = refusal.lock().unwrap_or_else(PoisonError::into_inner).take();
-            if let Some(panic) = panic {
-                panic::resume_unwind(panic);
+            let attempt = || panic::catch_unwind(panic::AssertUnwindSafe(work));
+            // Seed 0 must not end a test that has only other seeds. But a refusal that does not repeat has come from the
+            // code that sets a `static`, which no later run would meet.
+            if let Err(refusal) = attempt()
+                && attempt().is_ok()
+            {
+                panic::resume_unwind(refusal);
             }
-        }
+        });
     }
 
     fn isolate(&self, seed: u64, rehearse: &(dyn Fn() + Sync), run: &mut (dyn FnMut() + Send)) {

@@ -7,7 +7,6 @@ use interregnum_sim::prelude::{Check, Event, EventKinds, PropertyCounts, Report,
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Note {
     LookUpInPartition,
-    RefusedRehearsal,
     #[cfg(tokio_unstable)]
     UncertainPanic,
     #[cfg(tokio_unstable)]
@@ -17,9 +16,6 @@ pub(crate) enum Note {
 impl Note {
     const fn text(self) -> &'static str {
         match self {
-            Self::RefusedRehearsal => {
-                "the rehearsal that sets the statics ended with an error; INTERREGNUM_SEED=0 shows it"
-            }
             #[cfg(tokio_unstable)]
             Self::UncertainPanic => "a panic was caught, either by the program or by tokio",
             Self::LookUpInPartition => {

@@ -10,7 +10,6 @@ fn output_with(name: &str, value: &str) -> (bool, String) {
 /// Runs a test in a process of its own, with an environment variable.
 fn output_of(test_name: &str, name: &str, value: &str) -> (bool, String) {
     let mut test = std::process::Command::new(std::env::current_exe().unwrap());
-    test.env_remove("NEXTEST");
     let output = test.args([test_name, "--nocapture"]).env(name, value).output().unwrap();
     (output.status.success(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
 }

@@ -52,7 +52,7 @@ fn without_named_kinds_the_faults_of_the_store_come_with_loss() {
 }
 
 #[test]
-fn the_named_faults_of_a_store_need_no_loss_and_its_stalls_need_no_faults() {
+fn the_named_faults_of_a_store_need_no_loss_and_an_empty_list_has_no_stalls() {
     let scenario = load("chaos", json!({ "for": "2s" })).unwrap().scenario;
     let plans = |classes: &[&'static str]| {
         let test = Simulation::<StoreUser>::of_kind("writer", 1, |_, _| ()).store();
@@ -63,8 +63,11 @@ fn the_named_faults_of_a_store_need_no_loss_and_its_stalls_need_no_faults() {
     };
     let labels = BTreeSet::from_iter(plans(&[faults::LOST_ANSWER]).iter().map(Fault::label));
     assert_eq!(labels, ["lost-answer", "pause"].into());
-    let mut triggers = plans(&[]).into_iter().filter_map(|fault| fault.when);
-    assert!(triggers.any(|when| when.seam == "service-write"));
+    let has_stalls = |classes| {
+        let mut triggers = plans(classes).into_iter().filter_map(|fault| fault.when);
+        triggers.any(|when| when.seam == "service-write")
+    };
+    assert!(has_stalls(&[faults::LOST_ANSWER]) && !has_stalls(&[]));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Signals. A node sends none and gets none. If a fatal one hits a run, the test and the seed are printed.
 
 use super::processes::print_to_stderr;
-use super::refuse;
+use super::{fail, refuse};
 use crate::{run, world};
 use libc::*;
 use std::sync::OnceLock;
@@ -66,7 +66,33 @@ pub(super) fn refuse_signal(signal: c_int) -> Option<c_int> {
     refuse(|| format!("sends the signal {signal}, which would reach a real process. Leave it out"))
 }
 
+/// Changes the signal mask of a node's thread, but never blocks `SIGSYS`. A direct system call would then end the process.
+///
+/// # Safety
+/// The contract of `pthread_sigmask`.
+unsafe fn change_mask(how: c_int, new: *const sigset_t, old: *mut sigset_t) -> Option<c_int> {
+    // SAFETY: As promised. The world is out of the thread, so this calls the real function.
+    world::try_with(|_| unsafe {
+        let Some(mut signals) = new.as_ref().copied() else {
+            return pthread_sigmask(how, new, old);
+        };
+        sigdelset(&raw mut signals, SIGSYS);
+        pthread_sigmask(how, &raw const signals, old)
+    })
+}
+
 replace!(
+    fn pthread_sigmask(how: c_int, new: *const sigset_t, old: *mut sigset_t) -> Option<c_int> {
+        // SAFETY: The contract.
+        unsafe { change_mask(how, new, old) }
+    }
+
+    fn sigprocmask(how: c_int, new: *const sigset_t, old: *mut sigset_t) -> Option<c_int> {
+        // SAFETY: The contract.
+        let error = unsafe { change_mask(how, new, old) }?;
+        Some(if error == 0 { 0 } else { fail(error) })
+    }
+
     /// A program may wait for a signal, but Ctrl-C must still end the test. It may handle a bad access to memory.
     fn sigaction(signal: c_int, new: *const c_void, old: *mut c_void) -> Option<c_int> {
         if matches!(signal, SIGSEGV | SIGBUS) {

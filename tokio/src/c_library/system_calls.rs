@@ -2,9 +2,9 @@
 
 use super::clocks::{self, refuse_sleep};
 use super::files::{check_access, opens_for_change, refuse_change};
-use super::processes::{refuse_child, refuse_exec, refuse_exit};
+use super::processes::{self, refuse_child, refuse_exec, refuse_exit};
 use super::signals::refuse_signal;
-use super::{in_node, random, refuse, waits};
+use super::{in_node, names, random, refuse, waits};
 use interregnum_net::SIMULATED;
 use libc::*;
 use std::ptr;
@@ -76,6 +76,31 @@ unsafe fn check_call(number: c_long, [a, b, c]: [usize; 3]) -> Option<c_int> {
     }
 }
 
+/// Answers the calls that ask for the time or for the node's computer. Returns `None` for all others.
+///
+/// # Safety
+/// The arguments are the first three of this system call.
+#[expect(non_upper_case_globals, reason = "these are the names of the C library")]
+unsafe fn read_simulated_computer(number: c_long, [a, b, c]: [usize; 3]) -> Option<c_int> {
+    use ptr::with_exposed_provenance_mut as pointer;
+    crate::world::try_with(|_| ())?;
+    // SAFETY: Each function has the contract of its system call.
+    unsafe {
+        match number {
+            SYS_clock_gettime => Some(clocks::clock_gettime(lower_half(a), pointer(b))),
+            SYS_gettimeofday => Some(clocks::gettimeofday(pointer(a), pointer(b))),
+            SYS_uname => Some(names::uname(pointer(a))),
+            SYS_getpid => Some(processes::getpid()),
+            SYS_sched_getaffinity => {
+                processes::sched_getaffinity(lower_half(a), b, pointer(c));
+                // Unlike the function, the system call returns the size of the mask.
+                Some(lower_half(b))
+            }
+            _ => None,
+        }
+    }
+}
+
 replace!(
     fn syscall(
         number: c_long,
@@ -98,11 +123,9 @@ replace!(
             let count = unsafe { random::fill(ptr::with_exposed_provenance_mut(a), b) }?;
             return count.try_into().ok();
         }
-        if number == SYS_clock_gettime {
-            crate::world::try_with(|_| ())?;
-            let into = ptr::with_exposed_provenance_mut(b);
-            // SAFETY: The function has the contract of the system call.
-            return Some(unsafe { clocks::clock_gettime(lower_half(a), into) }.into());
+        // SAFETY: The contract.
+        if let Some(result) = unsafe { read_simulated_computer(number, [a, b, c]) } {
+            return Some(result.into());
         }
         // SAFETY: The contract.
         unsafe { check_call(number, [a, b, c]) }.map(c_long::from)

@@ -85,6 +85,24 @@ fn a_call_without_the_c_library_may_only_read() {
 }
 
 #[test]
+#[cfg(target_arch = "x86_64")]
+fn a_call_without_the_c_library_sees_the_node_even_if_signals_are_blocked() {
+    let main = async |node| {
+        // SAFETY: Zeros are valid for both types, and the kernel changes only `names` and these registers.
+        let name = unsafe {
+            let mut signals: libc::sigset_t = std::mem::zeroed();
+            libc::sigfillset(&raw mut signals);
+            libc::pthread_sigmask(libc::SIG_BLOCK, &raw const signals, std::ptr::null_mut());
+            let mut names: libc::utsname = std::mem::zeroed();
+            std::arch::asm!("syscall", inout("rax") libc::SYS_uname => _, in("rdi") &raw mut names, out("rcx") _, out("r11") _);
+            std::ffi::CStr::from_ptr(names.nodename.as_ptr()).to_owned()
+        };
+        see(node, name);
+    };
+    seeing(1, main, &["\"n0\""]).assert_holds(0..1);
+}
+
+#[test]
 fn a_file_that_was_opened_before_stays_as_it_is() {
     const PATH: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/opened-before");
     std::fs::write(PATH, "old").unwrap();

@@ -168,3 +168,16 @@ fn a_call_that_cannot_return_ends_the_process_with_its_cause() {
         }
     }
 }
+
+#[test]
+fn a_refusal_in_a_static_ends_a_test_without_the_seed_0() {
+    static SET_UP: std::sync::Once = std::sync::Once::new();
+    let main = async |_| {
+        SET_UP.call_once(|| {
+            _ = std::fs::create_dir(concat!(env!("CARGO_TARGET_TMPDIR"), "/no/folder"))
+        });
+    };
+    let test = AssertUnwindSafe(seeing(1, main, &[]));
+    let panic = catch_unwind(move || { test }.0.assert_holds(1..3)).unwrap_err();
+    assert!(panic.downcast_ref::<String>().unwrap().contains("real file"));
+}
