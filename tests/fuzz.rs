@@ -457,6 +457,12 @@ fn a_report_leaves_parts_of_other_campaigns_out() {
     let (exit, text, error) = report("parts-0 parts-1 parts-2 parts-3");
     assert_eq!(exit, Some(3), "{text}{error}");
     assert!(text.contains("missing parts: 0/2") && error.contains(&left_out("parts-0")), "{error}");
+
+    // A later trial in one piece must not displace the parts.
+    fuzz("4", "0/1", "trial");
+    let (exit, text, error) = report("parts-3 trial");
+    assert_eq!(exit, Some(3), "{text}{error}");
+    assert!(error.contains(&left_out("trial")), "{error}");
 }
 
 #[test]
@@ -543,7 +549,7 @@ fn a_campaign_that_would_find_nothing_is_inconclusive() {
 }
 
 #[test]
-fn an_unfinished_campaign_outlasts_another_seed() {
+fn an_automatic_seed_stays_until_its_campaign_is_complete() {
     let folder = Folder::with("passing.json", PASSING);
     let fuzz = |seed: &str| {
         let (_, _, notes) =
@@ -551,27 +557,23 @@ fn an_unfinished_campaign_outlasts_another_seed() {
         (folder.read_json("out/fuzz.json")["first"].clone(), notes.contains("resuming"))
     };
     let killed = kill_after_runs(&folder, "fuzz passing.json --for 1h --seed 1", "out", 1);
-    let resumed = (killed["first"].clone(), true);
-    let unfinished = folder.read("out/journal");
-    assert_eq!(fuzz("auto"), resumed);
+    assert_eq!(fuzz("auto"), (killed["first"].clone(), true));
     assert_ne!(fuzz("auto").0, killed["first"], "the campaign is complete now");
-
-    folder.write("out/journal", unfinished);
-    assert_ne!(fuzz("2").0, killed["first"]);
-    assert_eq!(fuzz("1"), resumed);
 }
 
 #[test]
 fn a_repeated_task_of_slurm_keeps_its_part_and_its_seeds() {
     let folder = Folder::with("passing.json", PASSING);
-    // The arrays are `--array=1-4` and then `--array=3`.
-    for (count, min) in [("4", "1"), ("1", "3")] {
-        let mut command =
-            folder.command("fuzz passing.json --seeds 16..24 --shard auto/4 --out 3 --resume");
+    // The arrays are `--array=1-4`, and then twice `--array=3`. The last one belongs to a later campaign.
+    for (count, min, seeds, first) in
+        [("4", "1", "16..24", "0x12"), ("1", "3", "16..24", "0x12"), ("1", "3", "32..40", "0x22")]
+    {
+        let mut command = folder
+            .command(&format!("fuzz passing.json --seeds {seeds} --shard auto/4 --out 3 --resume"));
         command.env("SLURM_ARRAY_TASK_ID", "3");
         command.env("SLURM_ARRAY_TASK_COUNT", count).env("SLURM_ARRAY_TASK_MIN", min);
         let (_, _, notes) = process::run(&mut command);
-        let expected = serde_json::json!([{ "first": "0x12", "step": 4, "count": 2 }]);
+        let expected = serde_json::json!([{ "first": first, "step": 4, "count": 2 }]);
         assert_eq!(
             folder.read_json("3/fuzz.json")["scenarios"][0]["seeds_of_parts"],
             expected,

@@ -35,7 +35,7 @@ pub(crate) struct FuzzArgs {
     #[arg(long, default_value = "interregnum-fuzz", value_name = "DIR")]
     pub(crate) out: PathBuf,
     /// Continue the campaign in the --out folder. If that campaign has other scenarios, seeds or another version, a new
-    /// one starts, and an unfinished one is set aside.
+    /// one starts.
     #[arg(long)]
     pub(crate) resume: bool,
     /// Run only part K of N, counted from 0, so that N machines can share a campaign. `auto/N` reads K from the

@@ -107,7 +107,9 @@ fn remove_other_campaigns(
     // Journals of earlier versions have no start, and a copy changes the times of their files.
     let part_count = |wanted| parts.iter().filter(|(_, part)| identity(part) == wanted).count();
     let kept = parts.iter().max_by_key(|(path, part)| {
-        (started_at(path), part_count(identity(part)), written_at(path))
+        // A short campaign in one piece, such as a trial, must not displace the parts that the user wants merged.
+        let has_parts = part.shards.first().is_some_and(|shard| shard.of > 1);
+        (has_parts, started_at(path), part_count(identity(part)), written_at(path))
     });
     let kept = kept.map(|(_, part)| identity(part));
     let others = parts.extract_if(.., |(_, part)| Some(identity(part)) != kept);

@@ -1,20 +1,13 @@
 //! Decides whether a command continues a campaign of its folder, or starts a new one.
-//!
-//! Nightly jobs start each new campaign with `--resume` and another seed, so such a command cannot be refused. But it may
-//! be a mistake. So the journal of an unfinished campaign is set aside, and its own command can still continue it.
 
 use super::CampaignPlan;
-use super::journal::{self, Entry, Journal, JournalContent, Schedule};
+use super::journal::{self, JournalContent, Schedule};
 use crate::args::CampaignSeed;
 use crate::files::write_error;
 use crate::io::Io;
 use crate::output::report_folder::JOURNAL_FILE;
 use interregnum_reports::format_count;
 use interregnum_reports::fuzz::CampaignResults;
-use std::fs;
-
-/// The subfolder with the journal of the last unfinished campaign that another one has replaced.
-const SET_ASIDE_FOLDER: &str = "unfinished";
 
 impl CampaignPlan<'_> {
     /// Returns the state from which the campaign continues, or `None` for a new campaign. Prints which of the two it is.
@@ -28,10 +21,7 @@ impl CampaignPlan<'_> {
         if let Some((state, _)) = &stored {
             self.correct_guessed_part(state, io);
         }
-        let continued = match stored.take_if(|(state, _)| self.continues(state)) {
-            Some(own) => Some(own),
-            None => self.restore_set_aside()?,
-        };
+        let continued = stored.take_if(|(state, _)| self.continues(state));
         let mut next =
             "a new campaign starts; earlier findings are kept and tried first".to_owned();
         if let Some((state, _)) = &continued {
@@ -49,21 +39,13 @@ impl CampaignPlan<'_> {
             let journal = journal.display();
             io.print_note_line(&format!("{journal}: the journal is damaged: {damage}; {next}"));
         }
-        if let Some((state, schedule)) = &stored
-            && state.interrupted
-            && state.runs > 0
-            && (state.campaign != self.identity(self.first_seed) || state.shards != [self.shard])
-        {
-            Journal::create(&args.out.join(SET_ASIDE_FOLDER), &Entry { state, schedule })?;
-            self.note("the other campaign is unfinished and was set aside; its own command with --resume continues it", io);
-        }
         Ok(continued)
     }
 
-    /// Lets a repeated task of a Slurm array keep the part that its folder has.
+    /// Lets a repeated task of a Slurm array keep the part that its folder has. That part may be from an earlier
+    /// campaign, if the task has never started in this one.
     fn correct_guessed_part(&mut self, stored: &CampaignResults, io: &mut Io) {
         if self.args.shard.is_some_and(|choice| choice.is_guess)
-            && stored.campaign == self.identity(self.first_seed)
             && let [shard] = stored.shards[..]
             && shard.of == self.shard.of
             && shard.index != self.shard.index
@@ -83,19 +65,6 @@ impl CampaignPlan<'_> {
         self.args.resume
             && stored.campaign == self.identity(first_seed)
             && stored.shards == [self.shard]
-    }
-
-    /// Moves the journal that was set aside back into the folder, if this command continues its campaign.
-    fn restore_set_aside(&self) -> Result<Option<(CampaignResults, Schedule)>, String> {
-        let folder = self.args.out.join(SET_ASIDE_FOLDER);
-        let with_path = |error| write_error(&folder, &error);
-        let stored = journal::read(&folder).map_err(with_path)?.state;
-        let continued = stored.filter(|(state, _)| self.continues(state));
-        if continued.is_some() {
-            fs::rename(folder.join(JOURNAL_FILE), self.args.out.join(JOURNAL_FILE))
-                .map_err(with_path)?;
-        }
-        Ok(continued)
     }
 
     /// Says why a new campaign replaces the stored one.
