@@ -100,8 +100,7 @@ fn mistakes_with_files_are_caught_and_explained_by_the_lost_write() {
         ("rename-without-fsync", "/data/log.new"),
     ];
     let check = |mistake: &str, lost: &str| {
-        let settings =
-            json!({ "durable": true, "posix_files": true, "env": { "MISTAKE": mistake } });
+        let settings = json!({ "durable": true, "env": { "MISTAKE": mistake } });
         let folder = Folder::new("raft-kv").with("lin-kv", settings, Value::Null);
         let mut runs = (0..300)
             .step_by(4)
@@ -170,8 +169,8 @@ fn each_misbehaviour_fails_with_its_reason() {
         ("no-echo", "echo", "does not reply with `echo_ok`"),
         ("wrong-echo", "echo", "echoes another text"),
         ("forgetful", "unique-ids", "has returned before"),
-        ("inventive", "broadcast", "which no client has broadcast"),
-        ("deaf", "broadcast", "acknowledged messages"),
+        ("inventive", "broadcast", "which no client has sent"),
+        ("deaf", "broadcast", "acknowledged messages are missing"),
         ("20", "lin-kv", "gave NoKey"),
         ("22", "lin-kv", "gave OtherValue"),
         ("20", "echo", "gives no result for `echo`"),
@@ -254,7 +253,7 @@ fn a_failure_is_replayed_and_reported_with_its_log_but_only_for_the_same_module(
     let output = folder.expect(
         "run --module node.wasm --workload broadcast --durable --seeds 0..4 --out report",
         1,
-        "acknowledged messages",
+        "acknowledged messages are missing",
     );
     assert!(output.contains("logs `learned "), "{output}");
     assert!(
@@ -263,7 +262,7 @@ fn a_failure_is_replayed_and_reported_with_its_log_but_only_for_the_same_module(
             .contains("/module-")
     );
     let replay = output.lines().last().unwrap().strip_prefix("interregnum ").unwrap();
-    folder.expect(replay, 1, "acknowledged messages");
+    folder.expect(replay, 1, "acknowledged messages are missing");
     fs::copy(module("c"), folder.0.path().join("node.wasm")).unwrap();
     folder.expect(replay, 2, "the module has changed");
     folder.expect(

@@ -60,7 +60,7 @@ impl Default for Settings {
         let recovery = Duration(Span::secs(20));
         Self {
             durable: false,
-            posix_files: false,
+            posix_files: true,
             args: Vec::new(),
             env: BTreeMap::new(),
             recovery,
