@@ -203,6 +203,23 @@ fn an_accusation_may_be_passed_on_late() {
     }
 }
 
+/// Node 1 is cut off, accuses the others and is paused. It repeats the accusation after more epochs than FS16 remembers.
+#[test]
+fn an_accusation_may_be_repeated_hundreds_of_epochs_later() {
+    let cut_off = json!({ "target": { "node": 1 }, "ratio": "100%" });
+    let beats = json!({ "class": "beat", "peer": { "nodes": [2] } });
+    let lost_beats = json!({ "target": { "node": 3 }, "ratio": "100%", "only": beats });
+    let faults = json!([
+        { "at": "2s", "for": "500ms", "loss": cut_off },
+        { "at": "2500ms", "for": "75s", "pause": { "target": { "node": 1, "part": "manager" } } },
+        { "at": "3s", "for": "70s", "loss": lost_beats },
+    ]);
+    let mut job = scenario(5, faults);
+    job["settings"] = json!({ "ranks": 4 });
+    job["duration"] = json!("80s");
+    assert!(property(&held(&job, 0), "FS16").exercised > 400);
+}
+
 /// The log is slow to form an epoch, and a member restarts meanwhile. The director restarts too, so the epoch lasts until
 /// the ranks accuse that member.
 #[test]

@@ -158,7 +158,10 @@ impl AccusationCheck {
         if !self.accusers.entry(epoch).or_default().insert(by) {
             return None;
         }
-        forget_earliest(&mut self.accusers, KEPT_EPOCHS);
+        // The accusers of so old an epoch are forgotten, so this may be a late copy of an accusation that had a cause.
+        if forget_earliest(&mut self.accusers, KEPT_EPOCHS) == Some(epoch) {
+            return None;
+        }
         judge.exercised(&FS16);
         (!self.has_cause((epoch, by), blame, view)).then(|| {
             let accused = if blame.on.is_empty() { "itself".into() } else { blame.on.to_string() };
