@@ -144,3 +144,28 @@ fn a_client_that_yields_between_two_status_messages_makes_a_new_request() {
     });
     assert_holds(&fields, 2020..2021);
 }
+
+/// Node 1 proposes to move its role home, and then becomes the leader of the log. A forwarded copy of the proposal reaches
+/// it just after a restart, and after more epochs than V4 remembers.
+#[test]
+fn a_late_copy_of_a_move_home_is_not_a_new_proposal() {
+    let hold = |at, extra| {
+        let only = json!({ "class": "propose" });
+        let hold =
+            json!({ "target": "all", "ratio": "100%", "extra": constant(extra), "only": only });
+        json!({ "at": at, "for": "1s", "hold": hold })
+    };
+    let fields = json!({
+        "cluster": { "nodes": 3 },
+        "settings": { "homes": "2s" },
+        "workload": { "roles": 3, "users": 3, "leaves": "100%", "pause": "5ms" },
+        "faults": [
+            hold("4s", "2s"),
+            { "at": "5s", "for": "1s", "pause": { "target": "log-leader" } },
+            hold("6s", "12s"),
+            { "at": "17s", "for": "10ms", "crash": { "target": "all" } },
+        ],
+        "duration": "20s",
+    });
+    assert_holds(&fields, 18..19);
+}

@@ -24,3 +24,13 @@ pub(crate) fn role_entry<K: Copy + Ord, V>(
     }
     entries.entry((role, key)).or_insert(value)
 }
+
+/// Returns true if `role_entry` may have forgotten this epoch or change of a role. Its entry may then lack earlier events.
+pub(crate) fn may_be_forgotten<K: Copy + Ord, V>(
+    entries: &LiteMap<(RoleId, K), V>,
+    (role, key): (RoleId, K),
+    number: fn(K) -> u64,
+) -> bool {
+    let kept_until = number(key).saturating_add(KEPT_PER_ROLE);
+    entries.keys().any(|(other, later)| *other == role && number(*later) > kept_until)
+}

@@ -3,7 +3,7 @@
 //! The evidence is what services send, write and are told.
 
 use crate::checks::evidence::proposals::proposed_change;
-use crate::checks::forgetting::role_entry;
+use crate::checks::forgetting::{may_be_forgotten, role_entry};
 use crate::process::Process;
 use crate::properties::V4;
 use interregnum_core::leadership::{Change, Epoch, Notice, RoleId, SERVICE, STORE, SessionId};
@@ -48,6 +48,12 @@ impl HomeMoveCheck {
         )
     }
 
+    /// Returns true if no move of this epoch or the previous one is forgotten. The verdict on a move depends on both.
+    fn knows_all_moves(&self, role: RoleId, epoch: Epoch) -> bool {
+        let previous = (role, Epoch(epoch.0.saturating_sub(1)));
+        !may_be_forgotten(&self.proposed_moves, previous, |epoch| epoch.0)
+    }
+
     /// Handles a change that a process proposes, forwards or writes to its log.
     fn on_change(
         &mut self,
@@ -70,7 +76,8 @@ impl HomeMoveCheck {
             // The service of the home node proposes this move, but another node may write it to its log first.
             Change::Move { role, epoch, to, goes_home: true } => {
                 let is_new = self.moves_in(role, epoch).to_home.insert(to);
-                if is_new && process.node == to {
+                // In a forgotten epoch, a late copy of a proposal looks like a new one.
+                if is_new && process.node == to && self.knows_all_moves(role, epoch) {
                     self.on_move_home(process, (role, epoch), view, judge);
                 }
             }
