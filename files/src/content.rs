@@ -2,10 +2,13 @@
 
 use crate::index;
 use crate::records::{SECTOR_BYTES, Sector, Source};
+use interregnum_core::{FingerprintHasher, StableHash};
+use rangemap::RangeSet;
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::Arc;
 
-/// Linux writes new data back in blocks of this size, and only then records that the file has it.
+/// Linux writes data back in blocks of this size.
 pub(crate) const BLOCK_BYTES: u64 = 4_096;
 
 /// The bytes of a file.
@@ -14,8 +17,19 @@ pub struct Content {
     pub(crate) length: u64,
     /// The sectors by their numbers. They share their bytes with the records on the disk.
     pub(crate) sectors: BTreeMap<u64, Sector>,
-    /// The space that is set aside for the file. Its sectors use this up first.
-    pub(crate) reserved_bytes: u64,
+    pub(crate) reserved: Reserved,
+    /// The number of reserved sectors that were never written.
+    unused_count: u64,
+}
+
+/// The numbers of the sectors for which space is set aside.
+#[derive(Clone, Default)]
+pub(crate) struct Reserved(Arc<RangeSet<u64>>);
+
+impl StableHash for Reserved {
+    fn fold(&self, into: &mut FingerprintHasher) {
+        into.add_word(self.0.len() as u64);
+    }
 }
 
 impl Content {
@@ -26,11 +40,7 @@ impl Content {
 
     /// Returns the space that the file takes on the disk.
     pub fn used_bytes(&self) -> u64 {
-        self.reserved_bytes.max(self.sector_bytes())
-    }
-
-    pub(crate) fn sector_bytes(&self) -> u64 {
-        self.sectors.len() as u64 * SECTOR_BYTES
+        (self.sectors.len() as u64 + self.unused_count) * SECTOR_BYTES
     }
 
     /// Returns at most `room` bytes.
@@ -57,16 +67,38 @@ impl Content {
 
     /// Returns true if a write to this range would take further space on the disk.
     pub fn needs_space(&self, range: Range<u64>) -> bool {
-        let numbers = sectors_of(&range);
-        let new_count = numbers.end - numbers.start - self.sectors.range(numbers).count() as u64;
-        new_count > 0 && self.sector_bytes() + new_count * SECTOR_BYTES > self.reserved_bytes
+        self.count_without_space(&sectors_of(&range)) > 0
     }
 
-    /// Returns true if the block with this byte begins within the file, and was never written.
-    pub(crate) fn is_in_hole(&self, offset: u64) -> bool {
+    /// Returns the number of these sectors that are neither written nor reserved.
+    pub(crate) fn count_without_space(&self, numbers: &Range<u64>) -> u64 {
+        self.reserved.0.gaps(numbers).map(|gap| self.count_unwritten(gap)).sum()
+    }
+
+    fn count_unwritten(&self, numbers: Range<u64>) -> u64 {
+        numbers.end - numbers.start - self.sectors.range(numbers).count() as u64
+    }
+
+    /// Returns true if anything was written to the block with this byte.
+    pub(crate) fn has_block_at(&self, offset: u64) -> bool {
         let start = offset - offset % BLOCK_BYTES;
-        let mut sectors = self.sectors.range(sectors_of(&(start..start + BLOCK_BYTES)));
-        start < self.length && sectors.next().is_none()
+        self.sectors.range(sectors_of(&(start..start + BLOCK_BYTES))).next().is_some()
+    }
+
+    /// Returns the first offset from this one on that lies in no hole. Holes consist of whole blocks.
+    pub fn next_data(&self, offset: u64) -> Option<u64> {
+        let block_start = offset - offset % BLOCK_BYTES;
+        let (number, _) = self.sectors.range(block_start / SECTOR_BYTES..).next()?;
+        let start = number * SECTOR_BYTES;
+        Some(offset.max(start - start % BLOCK_BYTES))
+    }
+
+    /// Returns the first offset from this one on that lies in a hole, or else the length.
+    pub fn next_hole(&self, mut offset: u64) -> u64 {
+        while self.has_block_at(offset) {
+            offset = (offset + 1).next_multiple_of(BLOCK_BYTES);
+        }
+        offset.min(self.length)
     }
 
     /// Returns the stored bytes within a range, each part after its offset. The rest of the range is zeros.
@@ -98,50 +130,60 @@ impl Content {
         write(start, &run)
     }
 
-    /// Writes bytes that lie within one sector, and returns that sector. `is_last` is true if they end their write.
-    pub(crate) fn write_sector(&mut self, offset: u64, part: &[u8], is_last: bool) -> Sector {
+    /// Writes bytes that lie within one sector, and returns that sector.
+    pub(crate) fn write_sector(&mut self, offset: u64, part: &[u8]) -> Sector {
         let number = offset / SECTOR_BYTES;
-        let base = number * SECTOR_BYTES;
-        let end = offset + part.len() as u64;
-        let mut follows = self.length;
-        let mut recordable_length = 0;
-        if end > self.length && (is_last || end.is_multiple_of(BLOCK_BYTES)) {
-            recordable_length = end;
-        }
-        self.length = self.length.max(end);
+        let start = index(offset % SECTOR_BYTES);
+        self.length = self.length.max(offset + part.len() as u64);
         let mut buffer = [0; index(SECTOR_BYTES)];
-        let mut size = index(offset - base) + part.len();
+        let mut size = start + part.len();
         if let Some(old) = self.sectors.get(&number) {
             buffer[..old.bytes.len()].copy_from_slice(&old.bytes);
-            follows = follows.min(old.follows);
-            recordable_length = recordable_length.max(old.recordable_length);
             size = size.max(old.bytes.len());
+        } else if self.reserved.0.contains(&number) {
+            self.unused_count -= 1;
         }
-        buffer[index(offset - base)..][..part.len()].copy_from_slice(part);
-        let sector = Sector {
-            bytes: buffer[..size].into(),
-            follows,
-            recordable_length,
-            source: Source::Write,
-        };
+        buffer[start..][..part.len()].copy_from_slice(part);
+        let sector = Sector { bytes: buffer[..size].into(), source: Source::Write };
         self.sectors.insert(number, sector.clone());
         sector
     }
 
+    /// The range must not be empty.
+    pub(crate) fn reserve(&mut self, numbers: Range<u64>) {
+        self.unused_count += self.count_without_space(&numbers);
+        Arc::make_mut(&mut self.reserved.0).insert(numbers);
+    }
+
+    /// Gives a file without reserved space the ranges that an earlier life has reserved.
+    pub(crate) fn restore_reserved(&mut self, reserved: &Reserved) {
+        for numbers in reserved.0.iter() {
+            self.reserve(numbers.clone());
+        }
+    }
+
     pub(crate) fn release_space_beyond_end(&mut self) {
-        self.reserved_bytes = self.reserved_bytes.min(self.length.next_multiple_of(SECTOR_BYTES));
+        let beyond = self.length.div_ceil(SECTOR_BYTES)..u64::MAX;
+        if !self.reserved.0.overlaps(&beyond) {
+            return;
+        }
+        for numbers in self.reserved.0.overlapping(&beyond) {
+            self.unused_count -= numbers.end - numbers.start.max(beyond.start);
+        }
+        Arc::make_mut(&mut self.reserved.0).remove(beyond);
     }
 
     /// Sets the length, and drops all bytes beyond it.
     pub(crate) fn resize(&mut self, length: u64) {
         self.length = length;
-        self.sectors.split_off(&length.div_ceil(SECTOR_BYTES));
+        for number in self.sectors.split_off(&length.div_ceil(SECTOR_BYTES)).into_keys() {
+            self.unused_count += u64::from(self.reserved.0.contains(&number));
+        }
         let kept = index(length % SECTOR_BYTES);
         if let Some(last) = self.sectors.get_mut(&(length / SECTOR_BYTES))
             && last.bytes.len() > kept
         {
             last.bytes = last.bytes[..kept].into();
-            last.recordable_length = last.recordable_length.min(length);
         }
     }
 }

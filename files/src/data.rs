@@ -7,64 +7,35 @@ use interregnum_core::DiskPlace;
 use std::ops::Range;
 use std::sync::Arc;
 
-/// The bytes of one write that lie within one sector.
-struct Part<'b> {
-    offset: u64,
-    bytes: &'b [u8],
-    ends_write: bool,
-    fills_hole: bool,
-}
-
 impl Store {
     /// Writes as many of the bytes as fit on the disk, and returns their number.
     ///
     /// # Errors
-    /// Fails if not even the first byte fits, or if this life has recorded millions of lengths.
+    /// Fails if not even the first byte fits.
     pub fn write(&mut self, file: FileId, offset: u64, bytes: &[u8]) -> Result<usize, Full> {
-        let subject = self.subject(file);
-        let old_length = self.inode(file).content.length;
         let count = self.fitting_bytes(file, offset, bytes.len());
         if count == 0 && !bytes.is_empty() {
             return Err(Full);
         }
-        let mut written = 0;
-        let mut fills_hole = false;
-        while written < count {
-            let at = offset + written as u64;
-            let size = index(SECTOR_BYTES - at % SECTOR_BYTES).min(count - written);
-            if self.level == Level::Linux && (written == 0 || at.is_multiple_of(BLOCK_BYTES)) {
-                fills_hole = self.inode(file).content.is_in_hole(at);
-            }
-            let bytes = &bytes[written..][..size];
-            written += size;
-            let part = Part { offset: at, bytes, ends_write: written == count, fills_hole };
-            self.write_sector(file, &part, &subject);
+        if count > 0 && offset > self.inode(file).content.length {
+            self.inode_mut(file).appended_from = offset;
         }
-        if self.inode(file).content.length > old_length {
-            if offset > old_length {
-                self.inode_mut(file).appended_from = offset;
-            }
-            self.record_append(file)?;
+        let subject = self.subject(file);
+        for (at, part) in split(offset, &bytes[..count], BLOCK_BYTES) {
+            self.write_block(file, at, part, &subject);
         }
         Ok(count)
-    }
-
-    fn record_append(&mut self, file: FileId) -> Result<(), Full> {
-        self.inode_mut(file).length_at = self.last_serial;
-        if !self.level.orders_appends() && self.inode(file).links > 0 {
-            let area = self.new_area()?;
-            self.move_length(file, area);
-            self.record_length(file, self.inode(file).content.length);
-        }
-        Ok(())
     }
 
     /// Returns the number of bytes from this offset on for which there is room, up to `wanted`.
     fn fitting_bytes(&self, file: FileId, offset: u64, wanted: usize) -> usize {
         let content = &self.inode(file).content;
-        let mut room = self.free_bytes() + content.used_bytes() - content.sector_bytes();
+        let mut room = self.free_bytes();
+        if room >= wanted as u64 + 2 * SECTOR_BYTES {
+            return wanted;
+        }
         for number in sectors_of(&(offset..offset + wanted as u64)) {
-            if !content.sectors.contains_key(&number) {
+            if content.count_without_space(&(number..number + 1)) > 0 {
                 let Some(rest) = room.checked_sub(SECTOR_BYTES) else {
                     return index((number * SECTOR_BYTES).saturating_sub(offset));
                 };
@@ -74,14 +45,25 @@ impl Store {
         wanted
     }
 
-    fn write_sector(&mut self, file: FileId, part: &Part<'_>, subject: &Arc<str>) {
-        let sector = self.change_content(file, |content| {
-            content.write_sector(part.offset, part.bytes, part.ends_write)
-        });
-        if self.inode(file).links > 0 {
-            let changed = part.offset..part.offset + part.bytes.len() as u64;
-            let subject = Arc::clone(subject);
-            self.record_sector(file, file.volume(), sector, changed, part.fills_hole, subject);
+    /// Writes bytes that lie within one block.
+    fn write_block(&mut self, file: FileId, offset: u64, bytes: &[u8], subject: &Arc<str>) {
+        let inode = self.inode(file);
+        let has_name = inode.links > 0;
+        let grows = offset + bytes.len() as u64 > inode.content.length;
+        let maps_block = self.level == Level::Linux && !inode.content.has_block_at(offset);
+        for (at, part) in split(offset, bytes, SECTOR_BYTES) {
+            let sector = self.change_content(file, |content| content.write_sector(at, part));
+            if has_name {
+                let changed = at..at + part.len() as u64;
+                let subject = Arc::clone(subject);
+                self.record_sector(file, file.volume(), sector, changed, maps_block, subject);
+            }
+        }
+        if has_name && grows {
+            self.record_length(file, file.volume(), Arc::clone(subject));
+        } else if has_name && maps_block {
+            let serial = self.last_serial;
+            self.inode_mut(file).note_allocation(serial);
         }
     }
 
@@ -92,7 +74,7 @@ impl Store {
         volume: u8,
         sector: Sector,
         changed: Range<u64>,
-        fills_hole: bool,
+        maps_block: bool,
         subject: Arc<str>,
     ) {
         let inode = self.inode_mut(file);
@@ -101,11 +83,9 @@ impl Store {
             file,
             sector,
             changed,
-            reserved_bytes: inode.content.reserved_bytes,
-            synced_through: inode.synced_through.unwrap_or(0),
             is_first: !std::mem::replace(&mut inode.is_written, true),
             is_copy: volume == RANGE_VOLUME,
-            fills_hole,
+            maps_block,
         };
         let record = self.new_record(subject, body);
         self.disk.write(volume, slot, record);
@@ -126,8 +106,7 @@ impl Store {
         });
         let sizes: Vec<_> = parts.map(|(offset, part)| (offset, part.len())).collect();
         for (offset, size) in sizes {
-            let part = Part { offset, bytes: &vec![0; size], ends_write: false, fills_hole: false };
-            self.write_sector(file, &part, &subject);
+            self.write_block(file, offset, &vec![0; size], &subject);
         }
     }
 
@@ -136,19 +115,16 @@ impl Store {
     /// # Errors
     /// Fails if the disk has not that much space.
     pub fn reserve(&mut self, file: FileId, range: Range<u64>) -> Result<(), Full> {
-        let content = &self.inode(file).content;
-        let used = content.used_bytes();
-        let end = range.end.next_multiple_of(SECTOR_BYTES);
-        let wanted = end.min(used + end - range.start).next_multiple_of(SECTOR_BYTES);
-        if wanted.saturating_sub(used) > self.free_bytes() {
+        let numbers = sectors_of(&range);
+        let added_bytes = self.inode(file).content.count_without_space(&numbers) * SECTOR_BYTES;
+        if added_bytes > self.free_bytes() {
             return Err(Full);
         }
-        self.change_content(file, |content| content.reserved_bytes = wanted.max(used));
-        let inode = self.inode_mut(file);
-        if wanted > used && inode.links > 0 {
-            // The present length may count appends that the disk must not learn of before their data.
-            let length = inode.recorded_length;
-            self.record_length(file, length);
+        if added_bytes > 0 {
+            self.change_content(file, |content| content.reserve(numbers));
+            if self.inode(file).links > 0 {
+                self.record_length(file, file.volume(), self.subject(file));
+            }
         }
         Ok(())
     }
@@ -156,7 +132,7 @@ impl Store {
     /// Sets the length.
     ///
     /// # Errors
-    /// Fails if this life has set millions of lengths.
+    /// Fails if this life has made millions of truncations.
     pub fn resize(&mut self, file: FileId, length: u64) -> Result<(), Full> {
         let old_length = self.inode(file).content.length;
         if length == old_length {
@@ -167,6 +143,12 @@ impl Store {
         let inode = self.inode_mut(file);
         inode.resized_at = next_serial;
         inode.is_written = false;
+        if length < old_length {
+            self.change_content(file, |content| {
+                content.resize(length);
+                content.release_space_beyond_end();
+            });
+        }
         self.write_length(file, length, length < old_length)
     }
 
@@ -177,60 +159,52 @@ impl Store {
         length: u64,
         is_cut: bool,
     ) -> Result<(), Full> {
-        let area = self.new_area()?;
-        self.change_content(file, |content| {
-            content.resize(length);
-            if is_cut {
-                content.release_space_beyond_end();
-            }
-        });
+        let new_area = if is_cut { Some(self.new_area()?) } else { None };
+        self.change_content(file, |content| content.resize(length));
         let inode = self.inode_mut(file);
         inode.appended_from = length;
         if inode.links == 0 {
             return Ok(());
         }
-        let mut unused = Vec::new();
-        if is_cut {
-            let first_sector = length / SECTOR_BYTES;
-            while let Some(layer) = inode.layers.pop_if(|layer| layer.first_sector >= first_sector)
-            {
-                unused.push(layer.area.sectors_from(0));
-            }
-            if let Some(layer) = inode.layers.last() {
-                unused.push(layer.area.sectors_from(first_sector));
-            }
-            let stump = inode.content.sectors.get(&first_sector).cloned();
-            inode.layers.push(Layer { area, first_sector, stump });
+        if let Some(area) = new_area {
+            self.begin_layer(file, area, length / SECTOR_BYTES);
         }
-        self.move_length(file, area);
-        self.record_length(file, length);
-        for slots in unused {
-            self.disk.erase_after_sync(file.volume(), file.volume(), slots);
-        }
+        self.record_length(file, file.volume(), self.subject(file));
         Ok(())
     }
 
-    /// Gives the next length a slot of its own, so that a torn write cannot destroy the durable one.
-    fn move_length(&mut self, file: FileId, area: Area) {
-        if let Some(old) = self.inode_mut(file).length_area.replace(area) {
-            self.disk.erase_after_sync(file.volume(), file.volume(), old.length_slot());
+    fn begin_layer(&mut self, file: FileId, area: Area, first_sector: u64) {
+        let inode = self.inode_mut(file);
+        let mut unused = Vec::new();
+        while let Some(layer) = inode.layers.pop_if(|layer| layer.first_sector >= first_sector) {
+            unused.push(layer.area.sectors_from(0));
+        }
+        let below = inode.layers.last().cloned();
+        if let Some(layer) = &below {
+            unused.push(layer.area.sectors_from(first_sector));
+        }
+        let stump = inode.content.sectors.get(&first_sector).cloned();
+        inode.layers.push(Arc::new(Layer { area, first_sector, stump, below }));
+        for slots in unused {
+            self.disk.erase_after_sync(self.disk.group_of(file), file.volume(), slots);
         }
     }
 
-    fn record_length(&mut self, file: FileId, length: u64) {
-        let inode = self.inode_mut(file);
-        let area = *inode.length_area.get_or_insert(Area(file.0));
-        inode.recorded_length = length;
+    /// Passes the present length of a file to a volume of the disk.
+    pub(crate) fn record_length(&mut self, file: FileId, volume: u8, subject: Arc<str>) {
+        let inode = self.inode(file);
         let size = Size {
-            length,
-            reserved_bytes: inode.content.reserved_bytes,
+            length: inode.content.length,
+            reserved: inode.content.reserved.clone(),
             resized_at: inode.resized_at,
             appended_from: inode.appended_from,
         };
-        let body = Body::Length { file, size, layers: inode.layers.as_slice().into() };
-        let record = self.new_record(self.subject(file), body);
-        self.inode_mut(file).length_at = record.serial;
-        self.disk.write(file.volume(), area.length_slot().start, record);
+        let top_layer = Arc::clone(inode.layers.last().expect("a file has a layer"));
+        let record = self.new_record(subject, Body::Length { file, size, top_layer });
+        if volume != RANGE_VOLUME {
+            self.inode_mut(file).note_allocation(record.serial);
+        }
+        self.disk.write(volume, Area(file.0).length_slot(), record);
     }
 
     /// Keeps the time of the file and the used space up to date.
@@ -238,10 +212,22 @@ impl Store {
         let now = self.now;
         let inode = self.inode_mut(file);
         inode.attributes.modified = now;
+        inode.details.changed = now;
         let before = inode.content.used_bytes();
         let result = change(&mut inode.content);
         let after = inode.content.used_bytes();
         self.used_bytes = self.used_bytes + after - before;
         result
     }
+}
+
+/// Splits bytes that begin at `offset` at each multiple of `unit`. Returns each part after its offset.
+fn split(mut offset: u64, mut bytes: &[u8], unit: u64) -> impl Iterator<Item = (u64, &[u8])> {
+    std::iter::from_fn(move || {
+        let size = index(unit - offset % unit).min(bytes.len());
+        let part = bytes.split_off(..size).filter(|part| !part.is_empty())?;
+        let start = offset;
+        offset += size as u64;
+        Some((start, part))
+    })
 }

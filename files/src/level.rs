@@ -9,9 +9,8 @@ use std::fmt;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Level {
-    /// Only states that ext4, XFS or btrfs can leave with their default options. A prefix of the appends to each file survives,
-    /// which ends with a write or with a block of 4 KiB. So does a prefix of the changes of names. A sync of a file also makes its
-    /// name durable.
+    /// Only states that ext4, XFS or btrfs can leave with their default options. Appended bytes may be cut off or read as zeros,
+    /// but never as garbage. A prefix of the unsynced changes of names survives, and `fsync` of a file makes its name durable.
     #[default]
     Linux,
     /// All that POSIX allows. A file may get its new length without its data, and then has zeros or garbage. Any subset of the
@@ -23,10 +22,6 @@ pub enum Level {
 }
 
 impl Level {
-    pub(crate) const fn orders_appends(self) -> bool {
-        matches!(self, Self::Linux)
-    }
-
     pub(crate) const fn orders_names(self) -> bool {
         !matches!(self, Self::Posix)
     }
@@ -57,6 +52,7 @@ pub enum Rule {
     LengthBeforeData,
     NamesOutOfOrder,
     NameWithoutFolder,
+    ZerosAfterAppend,
 }
 
 impl Rule {
@@ -76,7 +72,11 @@ impl Rule {
     pub const fn text(self) -> &'static str {
         match self {
             Self::Appends => {
-                "Appended bytes are durable only after a sync of their file. See fsync(2)."
+                "Appended bytes are durable only after a sync of their file. See fsync(2). This was seen on ext4, XFS and btrfs."
+            }
+            Self::ZerosAfterAppend => {
+                "Until a sync of the file is complete, appended bytes may read as zeros. Zeros at the end of a block that the \
+                 file already had were seen on ext4, and blocks of zeros before a later block on ext4 and XFS."
             }
             Self::Overwrites => {
                 "Until a sync of the file is complete, any of its written sectors may be lost, in any order. See Pillai et al., \
@@ -87,7 +87,9 @@ impl Rule {
                  et al., OSDI 2014."
             }
             Self::Names => {
-                "A change of names is sure to be durable only after a sync of its folder. See fsync(2)."
+                "A change of names is sure to be durable only after a sync of its folder. See fsync(2). A rename was lost after \
+                 `fdatasync` of its file on ext4, after a sync of another folder on XFS and btrfs, and after a sync of another \
+                 new file on btrfs."
             }
             Self::RenameBeforeData => {
                 "A rename may survive without the unsynced data of its file. If the rename replaces another file, ext4 and \
@@ -98,17 +100,18 @@ impl Rule {
                  al., ATC 2020."
             }
             Self::TornSector => {
-                "The fault `torn_write` destroys a sector that the disk is writing."
+                "The fault `torn_write` destroys a sector that the disk is writing. See Zheng et al., FAST 2013."
             }
             Self::LengthBeforeData => {
-                "A file may get its new length without the appended data. By default, ext4, XFS and btrfs prevent this."
+                "A file may get its new length without any of the appended data, and may have garbage in its place. See Pillai \
+                 et al., OSDI 2014, for ext4 with `data=writeback`."
             }
             Self::NamesOutOfOrder => {
-                "A later change of names may survive an earlier one. By default, ext4 keeps their order."
+                "A later change of names may survive an earlier one, although neither was synced. See Pillai et al., OSDI 2014."
             }
             Self::NameWithoutFolder => {
-                "A change of names is durable only after a sync of its own folder. On ext4, the sync of the file or of \
-                 another folder would have been enough. See fsync(2)."
+                "A change of names is durable only after a sync of its own folder. See fsync(2). On ext4, XFS and btrfs, \
+                 `fsync` of the file would have been enough."
             }
         }
     }

@@ -6,7 +6,7 @@
 //! | module | holds |
 //! | --- | --- |
 //! | `content`, `data`, `names` | files and folders in memory, and their changes |
-//! | `records`, `syncs` | the layout on the simulated disk, and the changes that are on their way to it |
+//! | `records`, `syncs`, `name_syncs` | the layout on the simulated disk, and the changes that are on their way to it |
 //! | `recovery`, `recovered_content` | the files with which a life begins |
 //! | `level`, `losses` | the rules of power failures, and the description of what one has taken |
 
@@ -14,6 +14,7 @@ mod content;
 mod data;
 mod level;
 mod losses;
+mod name_syncs;
 mod names;
 mod records;
 mod recovered_content;
@@ -27,13 +28,13 @@ pub use level::{Level, Rule};
 pub use losses::{Loss, losses};
 pub use records::{
     Attributes, DiskChange, FileId, Kind, MAX_FILE_BYTES, NAMES_VOLUME, Name, RareChange, Record,
-    SECTOR_BYTES, SyncId, Ticket, extent_place, is_extent_place, lose_whole_blocks,
+    SECTOR_BYTES, SyncId, Ticket, lose_whole_blocks,
 };
 pub use recovery::{Cache, FirstFiles};
 
 use interregnum_core::{DiskError, DiskSlot, FingerprintHasher, StableHash, WallTime};
 use names::Journal;
-use records::{Area, Body, COUNTER_BITS, Layer};
+use records::{Area, Body, COUNTER_BITS, Details, Layer};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use syncs::Disk;
@@ -65,6 +66,11 @@ pub struct Store {
     used_bytes: u64,
     last_area: Area,
     last_serial: u64,
+    /// It decides the order of the names in all folders.
+    listing_seed: u64,
+    /// The files that this life has removed, by their last folders and their numbers. As on ext4, a new file gets the lowest
+    /// free number near its folder.
+    free_numbers: BTreeMap<(FileId, u64), FileId>,
     journal: Journal,
     disk: Disk,
 }
@@ -79,9 +85,14 @@ pub struct Inode {
     pub entries: BTreeMap<Name, FileId>,
     /// The number of its names. Without a name, its changes do not reach the disk.
     pub links: u32,
-    /// The folder in which it got its latest name. That folder may be gone.
+    /// The folder with the name by which it is shown, or with its last one if it has none. That folder may be gone.
     pub parent: FileId,
     name: Name,
+    /// Its other names, each after its folder. The newest is the last.
+    further_names: Vec<(FileId, Name)>,
+    /// The names in a folder, by their positions in a listing.
+    listing: BTreeMap<u64, Name>,
+    details: Details,
     open_count: u32,
     /// False for a first file that the journal does not mention.
     is_in_journal: bool,
@@ -89,15 +100,13 @@ pub struct Inode {
     edited_at: u64,
     /// The serial number of the latest record with its attributes. Later writes set its time.
     attributes_at: u64,
-    layers: Vec<Layer>,
-    /// The area with its latest record of a length.
-    length_area: Option<Area>,
-    /// The length in that record, or else that of the first file.
-    recorded_length: u64,
+    layers: Vec<Arc<Layer>>,
     /// The serial number of the latest change of its length that was no append.
     resized_at: u64,
-    /// The serial number of the latest record that its length depends on.
-    length_at: u64,
+    /// The serial number of the latest record that has changed its length or added a block.
+    allocated_at: u64,
+    /// The value of `edited_at` at that time, or at its creation. Even `fdatasync` waits for that change.
+    edit_before_allocation: u64,
     /// Its records up to this serial number are known to be durable. `None` before the first sync of this life.
     synced_through: Option<u64>,
     /// Only appends without a hole have filled the file from this offset to its end.
@@ -114,6 +123,9 @@ pub struct Inode {
 
 impl Inode {
     fn new(id: FileId, attributes: Attributes) -> Self {
+        let details =
+            Details { number: id.0, changed: attributes.modified, extended: Arc::default() };
+        let layer = Layer { area: Area(id.0), first_sector: 0, stump: None, below: None };
         Self {
             attributes,
             content: Content::default(),
@@ -121,15 +133,17 @@ impl Inode {
             links: 0,
             parent: FileId::ROOT,
             name: Name::default(),
+            further_names: Vec::new(),
+            listing: BTreeMap::new(),
+            details,
             open_count: 0,
             is_in_journal: false,
             edited_at: 0,
             attributes_at: 0,
-            layers: vec![Layer { area: Area(id.0), first_sector: 0, stump: None }],
-            length_area: None,
-            recorded_length: 0,
+            layers: vec![Arc::new(layer)],
             resized_at: 0,
-            length_at: 0,
+            allocated_at: 0,
+            edit_before_allocation: 0,
             synced_through: None,
             appended_from: 0,
             is_written: false,
@@ -137,6 +151,32 @@ impl Inode {
             error: None,
             failed_sync_count: 0,
         }
+    }
+
+    /// Returns its name in the folder [`Self::parent`].
+    pub const fn name(&self) -> &Name {
+        &self.name
+    }
+
+    /// Returns the number of the inode for programs. Unlike a [`FileId`], it may have belonged to a removed file.
+    pub const fn number(&self) -> u64 {
+        self.details.number
+    }
+
+    /// Returns the time of the latest change of its content, attributes or names.
+    pub const fn changed(&self) -> WallTime {
+        self.details.changed
+    }
+
+    /// Returns the values of its extended attributes, by their names.
+    pub fn extended_attributes(&self) -> &BTreeMap<Name, Arc<[u8]>> {
+        &self.details.extended
+    }
+
+    /// Returns the [position](Store::position_of) and the name of the first entry at or after `position`.
+    pub fn next_entry(&self, position: u64) -> Option<(u64, &Name)> {
+        let (found, name) = self.listing.range(position..).next()?;
+        Some((*found, name))
     }
 
     /// Returns the slot of the sector with this byte.
@@ -186,7 +226,15 @@ impl Store {
         }
     }
 
-    /// Returns the path under which the file got its latest name.
+    /// Returns the position of a name in the listings of all folders, from 2 to 2^62. As on ext4, it is a hash, so it stays the
+    /// same while other names come and go.
+    pub fn position_of(&self, name: &[u8]) -> u64 {
+        let mut hasher = FingerprintHasher::new();
+        (self.listing_seed, name).fold(&mut hasher);
+        ((hasher.fingerprint().0 >> 66) as u64).max(2)
+    }
+
+    /// Returns a path of the file. A further name of the file does not change it.
     pub fn path(&self, file: FileId) -> Vec<u8> {
         self.end_of_path(file, usize::MAX)
     }
@@ -228,7 +276,13 @@ impl Store {
     fn drop_if_unused(&mut self, file: FileId) {
         let inode = self.inode(file);
         if inode.links == 0 && inode.open_count == 0 {
+            let number = inode.details.number;
+            let folder = inode.parent;
             self.used_bytes -= inode.content.used_bytes();
+            // A first file comes back in each life in which its removal is lost.
+            if !FileId(number).is_first_file() {
+                self.free_numbers.insert((folder, number), file);
+            }
             self.inodes.remove(&file);
         }
     }

@@ -1,7 +1,8 @@
 //! Says what a power failure has taken, by comparing the files before and after it.
 
+use crate::content::BLOCK_BYTES;
 use crate::records::{Body, Edit, FileId, Kind, NameChange, Record, SECTOR_BYTES, Sector, Source};
-use crate::{Content, Rule, Store};
+use crate::{Content, Level, Rule, Store};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A change that a power failure has undone.
@@ -85,6 +86,7 @@ impl Comparison<'_> {
     fn compare_sectors(&mut self, path: &str, old: &Content, new: &Content, renamed_at: u64) {
         let common = ..new.length.div_ceil(SECTOR_BYTES);
         let sectors = old.sectors.range(common).chain(new.sectors.range(common));
+        let needs_posix = self.after.level != Level::Linux && !has_data_in_last_block(new);
         let mut numbers_by_rule = BTreeMap::<Rule, Vec<u64>>::new();
         for number in sectors.map(|(number, _)| *number).collect::<BTreeSet<_>>() {
             let offset = number * SECTOR_BYTES;
@@ -92,7 +94,11 @@ impl Comparison<'_> {
             if bytes != old.read(offset, bytes.len()) {
                 let rule =
                     special_rule(old.sectors.get(&number), new.sectors.get(&number), renamed_at);
-                numbers_by_rule.entry(rule.unwrap_or(Rule::Overwrites)).or_default().push(number);
+                let rule = match rule.unwrap_or(Rule::Overwrites) {
+                    Rule::ZerosAfterAppend if needs_posix => Rule::LengthBeforeData,
+                    other => other,
+                };
+                numbers_by_rule.entry(rule).or_default().push(number);
             }
         }
         for (rule, numbers) in numbers_by_rule {
@@ -105,6 +111,9 @@ impl Comparison<'_> {
                 Rule::TornSector => format!("{path} has noise in {place}"),
                 Rule::LengthBeforeData => {
                     format!("{path} keeps its length, but not the data in {place}")
+                }
+                Rule::ZerosAfterAppend => {
+                    format!("{path} has zeros instead of the appended bytes in {place}")
                 }
                 _ => format!("{path} loses the writes to {place}"),
             };
@@ -123,7 +132,7 @@ impl Comparison<'_> {
             let Some(change) = self.name_of_change(record) else { continue };
             let rule = if self.before.level.orders_names() {
                 Rule::Names
-            } else if record.serial < self.before.disk.names_synced_on_linux {
+            } else if self.is_followed_by_sync_of_file(record) {
                 Rule::NameWithoutFolder
             } else if survivors.last() > Some(&record.serial) {
                 Rule::NamesOutOfOrder
@@ -134,6 +143,17 @@ impl Comparison<'_> {
         }
     }
 
+    /// Returns true if the program has synced a file after this record has given it a name.
+    fn is_followed_by_sync_of_file(&self, record: &Record) -> bool {
+        let Body::Names { edits, .. } = &record.body else { return false };
+        edits.iter().any(|edit| match edit {
+            Edit::Name { file: Some(file), .. } => {
+                self.before.disk.synced_files.get(file) >= Some(&record.serial)
+            }
+            _ => false,
+        })
+    }
+
     fn name_of_change(&self, record: &Record) -> Option<String> {
         let Body::Names { change, .. } = &record.body else { return None };
         let path = self.quoted(&record.path);
@@ -142,7 +162,7 @@ impl Comparison<'_> {
             NameChange::Link { target } => format!("the link {path} to {}", self.quoted(target)),
             NameChange::Remove => format!("the removal of {path}"),
             NameChange::Rename { from } => format!("the rename of {} to {path}", self.quoted(from)),
-            NameChange::Attributes => format!("the change of the mode or times of {path}"),
+            NameChange::Attributes => format!("the change of the attributes of {path}"),
             NameChange::Checkpoint => return None,
         })
     }
@@ -153,10 +173,18 @@ fn special_rule(old: Option<&Sector>, new: Option<&Sector>, renamed_at: u64) -> 
     match (old.map(|sector| sector.source), new.map(|sector| sector.source)) {
         (_, Some(Source::Damage)) => Some(Rule::TornSector),
         (Some(Source::FailedSync), _) => Some(Rule::FailedSync),
-        (_, Some(Source::Gap)) => Some(Rule::LengthBeforeData),
+        (_, Some(Source::Gap)) => Some(Rule::ZerosAfterAppend),
+        (_, Some(Source::Garbage)) => Some(Rule::LengthBeforeData),
         (Some(Source::Record(serial)), _) if serial < renamed_at => Some(Rule::RenameBeforeData),
         _ => None,
     }
+}
+
+fn has_data_in_last_block(content: &Content) -> bool {
+    let last_block = content.length.saturating_sub(1) / BLOCK_BYTES;
+    let mut sectors = content.sectors.range(last_block * BLOCK_BYTES / SECTOR_BYTES..);
+    sectors
+        .any(|(_, sector)| sector.source != Source::Gap || sector.bytes.iter().any(|it| *it != 0))
 }
 
 fn count(number: u64, noun: &str) -> String {

@@ -1,10 +1,11 @@
 //! Changes of names and attributes, and their journal.
 
+use crate::name_syncs::UnsyncedNames;
 use crate::records::{
-    Attributes, Body, Edit, FILE_VOLUMES, FileId, Kind, NAMES_VOLUME, Name, NameChange, Record,
-    names_slot,
+    Area, Attributes, Body, Details, Edit, FILE_VOLUMES, FileId, Group, Kind, NAMES_VOLUME, Name,
+    NameChange, Record, names_slot,
 };
-use crate::{Full, Inode, Level, Store};
+use crate::{Full, Inode, Store};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -25,6 +26,7 @@ pub(crate) struct Journal {
     pub(crate) replayed: Vec<Record>,
     /// The names of the first files, each after its folder.
     pub(crate) first_names: Vec<(FileId, Name)>,
+    pub(crate) unsynced: UnsyncedNames,
 }
 
 impl Store {
@@ -41,10 +43,17 @@ impl Store {
     ) -> Result<FileId, Full> {
         let file = self.new_file_id()?;
         let attributes = Attributes { kind, mode, modified: self.now, accessed: self.now };
+        let reused =
+            self.free_numbers.extract_if((folder, 0)..=(folder, u64::MAX), |_, _| true).next();
+        let number = reused.map_or(file.0, |((_, number), _)| number);
+        let details = Details { number, changed: self.now, extended: Arc::default() };
         let mut edits = self.introduce(folder);
-        edits.push(Edit::Attributes(file, attributes));
+        edits.push(Edit::Attributes(file, attributes, details));
         edits.push(Edit::Name { folder, name: name.into(), file: Some(file) });
         self.commit(folder, self.subject_in(folder, name), NameChange::Create, &edits);
+        if let Some((_, removed)) = reused {
+            self.journal.unsynced.let_depend_on(self.inode(file).edited_at, removed);
+        }
         Ok(file)
     }
 
@@ -64,10 +73,10 @@ impl Store {
         if self.free_files() == 0 {
             return Err(Full);
         }
-        // While there are few files, each gets a volume of its own, so that the sync of another file does not cover it.
+        // While there are few files, each gets a volume of its own. The search uses up numbers, more of them the fewer volumes
+        // are free. So it ends early if syncs can tell the files on a volume apart.
         let mut used_volumes = BTreeSet::new();
-        // The search uses up numbers, more of them the fewer volumes are free. Modules create too few files for that to matter.
-        let max_count = if self.level == Level::Wasi { FILE_VOLUMES } else { FILE_VOLUMES / 2 };
+        let max_count = if self.disk.separates_files { FILE_VOLUMES / 2 } else { FILE_VOLUMES };
         if self.inodes.len() < max_count.into() {
             used_volumes.extend(self.inodes.keys().map(|file| file.volume()));
         }
@@ -112,13 +121,38 @@ impl Store {
 
     /// Changes the mode and the times.
     pub fn set_attributes(&mut self, file: FileId, attributes: Attributes) {
-        if self.inode(file).links == 0 {
-            self.inode_mut(file).attributes = attributes;
+        self.change_inode(file, attributes, self.inode(file).details.clone());
+    }
+
+    /// Sets an extended attribute, or removes it if the value is `None`.
+    pub fn set_extended_attribute(&mut self, file: FileId, name: &[u8], value: Option<&[u8]>) {
+        let inode = self.inode(file);
+        let mut details = inode.details.clone();
+        let extended = Arc::make_mut(&mut details.extended);
+        match value {
+            Some(value) => extended.insert(name.into(), value.into()),
+            None => extended.remove(name),
+        };
+        self.change_inode(file, inode.attributes.clone(), details);
+    }
+
+    fn change_inode(&mut self, file: FileId, attributes: Attributes, mut details: Details) {
+        details.changed = self.now;
+        let inode = self.inode_mut(file);
+        if inode.links == 0 {
+            inode.attributes = attributes;
+            inode.details = details;
             return;
         }
         let mut edits = self.introduce(file);
-        edits.push(Edit::Attributes(file, attributes));
+        edits.push(Edit::Attributes(file, attributes, details));
         self.commit(file, self.subject(file), NameChange::Attributes, &edits);
+    }
+
+    /// Returns the edit that gives a file its present attributes.
+    fn edit_of_attributes(&self, file: FileId) -> Edit {
+        let inode = self.inode(file);
+        Edit::Attributes(file, inode.attributes.clone(), inode.details.clone())
     }
 
     /// Like [`Self::subject`], for a name that need not exist.
@@ -138,13 +172,13 @@ impl Store {
                 name: inode.name.clone(),
                 file: Some(next),
             });
-            edits.push(Edit::Attributes(next, inode.attributes.clone()));
+            edits.push(self.edit_of_attributes(next));
             next = inode.parent;
         }
         edits.reverse();
         if edits.is_empty() && !self.level.orders_names() {
             // The record that has created the file may be lost.
-            edits.push(Edit::Attributes(file, self.inode(file).attributes.clone()));
+            edits.push(self.edit_of_attributes(file));
         }
         edits
     }
@@ -152,11 +186,12 @@ impl Store {
     /// Where names have no order, a sync of `owner` makes the change durable.
     fn commit(&mut self, owner: FileId, path: Arc<str>, change: NameChange, edits: &[Edit]) {
         let volume = if self.level.orders_names() { NAMES_VOLUME } else { owner.volume() };
-        let serial = self.append_to_journal(volume, path, change, edits);
+        let record = self.append_to_journal(volume, path, change, edits);
         let mut unlinked = Vec::new();
         for edit in edits {
-            unlinked.extend(self.apply(edit, serial));
+            unlinked.extend(self.apply(edit, record.serial));
         }
+        self.note_unsynced_names(record, edits, &unlinked);
         self.note_volume(volume, edits);
         for file in unlinked {
             if self.inode(file).links == 0 {
@@ -168,27 +203,26 @@ impl Store {
             self.write_checkpoint();
             if !self.level.orders_names() {
                 // No sync of a folder would end the old records.
-                self.disk.begin_sync(NAMES_VOLUME, "".into(), false);
+                self.disk.sync_volume(NAMES_VOLUME, "".into(), false);
             }
         }
     }
 
-    /// Returns the serial number of the new record.
     fn append_to_journal(
         &mut self,
         volume: u8,
         path: Arc<str>,
         change: NameChange,
         edits: &[Edit],
-    ) -> u64 {
+    ) -> Record {
         let body = Body::Names { previous: self.journal.last, change, edits: edits.into() };
         let record = self.new_record(path, body);
         let serial = record.serial;
-        self.disk.write(volume, names_slot(serial), record);
+        self.disk.write(volume, names_slot(serial), record.clone());
         self.journal.last = Some(serial);
         self.journal.record_count += 1;
         self.journal.volumes.insert(volume);
-        serial
+        record
     }
 
     /// Lets the sync of each folder that a record changes cover the volume of that record.
@@ -206,12 +240,13 @@ impl Store {
     /// Changes the memory, and returns the file that has lost a name by it.
     pub(crate) fn apply(&mut self, edit: &Edit, serial: u64) -> Option<FileId> {
         match edit {
-            Edit::Attributes(file, attributes) => {
-                let inode = self
-                    .inodes
-                    .entry(*file)
-                    .or_insert_with(|| Inode::new(*file, attributes.clone()));
+            Edit::Attributes(file, attributes, details) => {
+                let inode = self.inodes.entry(*file).or_insert_with(|| Inode {
+                    edit_before_allocation: serial,
+                    ..Inode::new(*file, attributes.clone())
+                });
                 inode.attributes = attributes.clone();
+                inode.details = details.clone();
                 inode.is_in_journal = true;
                 inode.edited_at = serial;
                 inode.attributes_at = serial;
@@ -228,24 +263,29 @@ impl Store {
         file: Option<FileId>,
         serial: u64,
     ) -> Option<FileId> {
+        let now = self.now;
+        let position = self.position_of(name);
         // The folder may be a first file of an earlier life.
         let parent = self.inodes.get_mut(&folder)?;
         if parent.entries.get(name) == file.as_ref() {
             return None;
         }
-        parent.attributes.modified = self.now;
+        parent.attributes.modified = now;
+        parent.details.changed = now;
         let old = parent.entries.remove(name);
+        parent.listing.remove(&position);
         if let Some(file) = file {
             parent.entries.insert(name.clone(), file);
+            parent.listing.insert(position, name.clone());
             self.name_count += 1;
             let inode = self.inode_mut(file);
-            inode.links += 1;
-            inode.parent = folder;
-            inode.name = name.clone();
+            inode.add_name(folder, name.clone());
+            inode.details.changed = now;
             inode.edited_at = serial;
         }
         let inode = self.inode_mut(old?);
-        inode.links -= 1;
+        inode.remove_name(folder, name);
+        inode.details.changed = now;
         inode.edited_at = serial;
         self.name_count -= 1;
         old
@@ -256,8 +296,10 @@ impl Store {
         if inode.attributes.kind != Kind::Regular {
             return;
         }
-        for area in inode.layers.iter().map(|layer| layer.area).chain(inode.length_area) {
-            self.disk.erase_after_sync(NAMES_VOLUME, file.volume(), area.slots());
+        let mut areas = BTreeSet::from([Area(file.0)]);
+        areas.extend(inode.layers.iter().map(|layer| layer.area));
+        for area in areas {
+            self.disk.erase_after_sync(Group::JOURNAL, file.volume(), area.slots());
         }
     }
 
@@ -272,7 +314,7 @@ impl Store {
         }
         for (id, inode) in &self.inodes {
             if inode.is_in_journal && inode.links > 0 {
-                attributes.push(Edit::Attributes(*id, inode.attributes.clone()));
+                attributes.push(self.edit_of_attributes(*id));
             }
             for (name, file) in &inode.entries {
                 if self.inode(*file).is_in_journal {
@@ -283,16 +325,40 @@ impl Store {
         // Names need their inodes, and change the times of their folders.
         let edits = [attributes.as_slice(), &names, &attributes].concat();
         self.journal.record_count = 0;
-        let serial =
+        let record =
             self.append_to_journal(NAMES_VOLUME, "/".into(), NameChange::Checkpoint, &edits);
-        self.erase_before_checkpoint(serial);
+        self.journal.unsynced.forget_through(record.serial);
+        self.erase_before_checkpoint(record.serial);
     }
 
     /// Ends the records that a checkpoint replaces, once it is durable.
     pub(crate) fn erase_before_checkpoint(&mut self, serial: u64) {
         self.journal.checkpoint = Some(serial);
         for volume in &self.journal.volumes {
-            self.disk.erase_after_sync(NAMES_VOLUME, *volume, names_slot(0)..names_slot(serial));
+            self.disk.erase_after_sync(Group::JOURNAL, *volume, names_slot(0)..names_slot(serial));
+        }
+    }
+}
+
+impl Inode {
+    pub(crate) fn add_name(&mut self, folder: FileId, name: Name) {
+        if self.links == 0 {
+            self.parent = folder;
+            self.name = name;
+        } else {
+            self.further_names.push((folder, name));
+        }
+        self.links += 1;
+    }
+
+    fn remove_name(&mut self, folder: FileId, name: &Name) {
+        self.links -= 1;
+        if self.parent != folder || self.name != *name {
+            self.further_names.retain(|other| other.0 != folder || other.1 != *name);
+        } else if let Some((newest_folder, newest_name)) = self.further_names.pop() {
+            // After a rename, that is the new name.
+            self.parent = newest_folder;
+            self.name = newest_name;
         }
     }
 }

@@ -3,16 +3,16 @@
 //! A power failure keeps any subset of the unsynced records. So each record says what it builds on, and the recovery ignores
 //! a record whose foundation is lost. That leaves only the states that a journaling file system can leave.
 //!
-//! A sync covers a whole volume, so the files are spread over the volumes. Files that share one are synced together, which
-//! Linux may do, too. Volume 0 is a journal of the changes of names. At the level POSIX, each of these changes is on the volume
-//! of its folder instead, and volume 0 has only checkpoints with all names.
+//! The files are spread over the volumes. Where two share a volume, [`Ticket::covers`] tells their changes apart. Volume 0 is
+//! a journal of the changes of names. At the level POSIX, each of these changes is on the volume of its folder instead, and
+//! volume 0 has only checkpoints with all names.
 
-use crate::content::BLOCK_BYTES;
+use crate::content::{BLOCK_BYTES, Reserved};
 use crate::index;
 use interregnum_core::{
     DiskPlace, DiskSlot, FileActivity, FingerprintHasher, StableHash, Volume, WallTime,
 };
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
@@ -21,7 +21,8 @@ use std::sync::Arc;
 pub const NAMES_VOLUME: u8 = 0;
 /// The volumes from 1 to this one belong to files and folders.
 pub(crate) const FILE_VOLUMES: u8 = 253;
-/// It holds copies of sectors that must become durable without the rest of their file. Each copy has the slot of its original.
+/// It holds copies of the records that must become durable without the rest of their file or of the journal. The copy of a
+/// sector or of a length has the slot of its original.
 pub(crate) const RANGE_VOLUME: u8 = 254;
 /// The part of a file that a power failure keeps or loses as a whole.
 pub const SECTOR_BYTES: u64 = 512;
@@ -38,21 +39,10 @@ pub(crate) const fn names_slot(serial: u64) -> DiskSlot {
     DiskSlot(1 << 63 | serial)
 }
 
-/// Returns the place at which the simulator keeps the record of a sector that a fault has destroyed or dropped. The recovery
-/// takes only the sector's extent from there, because a real file system has the length of a file in its journal.
-pub const fn extent_place(sector: DiskSlot) -> DiskPlace {
-    DiskPlace::local(RANGE_VOLUME, 1 << 63 | sector.0)
-}
-
-/// Returns true for the results of [`extent_place`].
-pub fn is_extent_place(place: DiskPlace) -> bool {
-    place == extent_place(place.slot)
-}
-
 /// A name in a folder.
 pub type Name = Arc<[u8]>;
 
-/// The number of an inode. It is never used again, not even by a later life.
+/// The identity of a file. It is never used again, not even by a later life.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, StableHash)]
 pub struct FileId(pub u64);
 
@@ -71,7 +61,8 @@ impl FileId {
     }
 }
 
-/// A range of slots that belongs to one file. Its first slot may hold a length, and the others hold sectors.
+/// A range of slots that belongs to one file. In the area with the number of the file, the first slot holds its length. The
+/// other slots hold sectors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, StableHash)]
 pub(crate) struct Area(pub(super) u64);
 
@@ -89,8 +80,8 @@ impl Area {
         DiskSlot(self.slots().start.0 + 1 + sector)..self.slots().end
     }
 
-    pub(crate) const fn length_slot(self) -> Range<DiskSlot> {
-        self.slots().start..self.sectors_from(0).start
+    pub(crate) const fn length_slot(self) -> DiskSlot {
+        self.slots().start
     }
 }
 
@@ -98,24 +89,36 @@ impl Area {
 ///
 /// Each truncation begins a layer, as it makes a real file system use new blocks. So later writes do not reach the old
 /// content, which comes back if the truncation is lost.
-#[derive(Clone, StableHash)]
 pub(crate) struct Layer {
     pub(crate) area: Area,
     pub(crate) first_sector: u64,
     /// What the truncation has left of that sector. It counts until the area has the sector.
     pub(crate) stump: Option<Sector>,
+    /// Records share the lower layers, so the cost of a truncation does not grow with their number.
+    pub(crate) below: Option<Arc<Layer>>,
+}
+
+impl StableHash for Layer {
+    /// Earlier records have had the lower layers.
+    fn fold(&self, into: &mut FingerprintHasher) {
+        (self.area, self.first_sector).fold(into);
+        self.stump.fold(into);
+    }
+}
+
+impl Drop for Layer {
+    /// A file can have more layers than the stack has room for recursion.
+    fn drop(&mut self) {
+        while let Some(mut next) = self.below.take().and_then(Arc::into_inner) {
+            self.below = next.below.take();
+        }
+    }
 }
 
 #[derive(Clone)]
 pub(crate) struct Sector {
     /// They end after the last one that was ever written.
     pub(crate) bytes: Arc<[u8]>,
-    /// The length of the file before this sector was added. The sector makes only a file of that length longer, so a prefix
-    /// of the appends survives.
-    pub(crate) follows: u64,
-    /// The greatest length that the file has had within this sector and that Linux would record: the end of a write or of a
-    /// block. It is 0 if there is none.
-    pub(crate) recordable_length: u64,
     pub(crate) source: Source,
 }
 
@@ -128,8 +131,10 @@ pub(crate) enum Source {
     Record(u64),
     /// The cache, because a failed sync has kept it from the disk.
     FailedSync,
-    /// The file has got its length without the data of this sector.
+    /// The file has got its length without the data of this sector, and has zeros there.
     Gap,
+    /// Like `Gap`, with bytes that the file never had.
+    Garbage,
     /// The sector is damaged, so it holds noise.
     Damage,
     /// The disk cannot read it.
@@ -143,7 +148,6 @@ impl StableHash for Sector {
             into.add_word(u64::from_le_bytes(*word));
         }
         rest.fold(into);
-        (self.follows, self.recordable_length).fold(into);
     }
 }
 
@@ -175,12 +179,32 @@ pub struct Attributes {
     pub accessed: WallTime,
 }
 
+/// The attributes that only real programs use.
+#[derive(Clone)]
+pub(crate) struct Details {
+    /// The number of the inode, as programs see it. A later file may get it again.
+    pub(crate) number: u64,
+    /// The time of the latest change of the content, the attributes or the names of the file.
+    pub(crate) changed: WallTime,
+    pub(crate) extended: Arc<BTreeMap<Name, Arc<[u8]>>>,
+}
+
+impl StableHash for Details {
+    fn fold(&self, into: &mut FingerprintHasher) {
+        (self.number, self.changed).fold(into);
+        for (name, value) in self.extended.iter() {
+            into.add_bytes(name);
+            into.add_bytes(value);
+        }
+    }
+}
+
 #[derive(Clone, StableHash)]
 pub(crate) enum Edit {
     /// Adds, replaces or removes a name.
     Name { folder: FileId, name: Name, file: Option<FileId> },
     /// Creates or changes an inode.
-    Attributes(FileId, Attributes),
+    Attributes(FileId, Attributes, Details),
 }
 
 /// The content of a slot of the simulated disk.
@@ -198,29 +222,28 @@ pub struct Record {
 pub(crate) enum Body {
     /// An atomic change. Where names have an order, it builds on the record `previous`, or else on the first files.
     Names { previous: Option<u64>, change: NameChange, edits: Arc<[Edit]> },
-    /// Where appends have an order, they need no such record.
-    Length { file: FileId, size: Size, layers: Arc<[Layer]> },
+    /// Copies of changes of names. They count even if the journal has lost earlier changes.
+    NameCopies(Arc<[Record]>),
+    /// An append has such a record after each of its blocks.
+    Length { file: FileId, size: Size, top_layer: Arc<Layer> },
     Data {
         file: FileId,
         sector: Sector,
-        /// It is only for traces, and counts from the start of the file.
+        /// The bytes that the write has changed, counted from the start of the file.
         changed: Range<u64>,
-        reserved_bytes: u64,
-        /// The file's records up to this serial number were durable.
-        synced_through: u64,
         is_first: bool,
         /// True on [`RANGE_VOLUME`].
         is_copy: bool,
-        /// True at the level Linux if it belongs to the first write to a block in a hole. See [`lose_whole_blocks`].
-        fills_hole: bool,
+        /// True at the level Linux if it belongs to the first write to a block. See [`lose_whole_blocks`].
+        maps_block: bool,
     },
 }
 
-/// The fields are those of the inode and its content.
-#[derive(Clone, Copy, StableHash)]
+/// What a record of length keeps of an inode and its content.
+#[derive(Clone, StableHash)]
 pub(crate) struct Size {
     pub(crate) length: u64,
-    pub(crate) reserved_bytes: u64,
+    pub(crate) reserved: Reserved,
     pub(crate) resized_at: u64,
     pub(crate) appended_from: u64,
 }
@@ -263,7 +286,7 @@ impl Record {
     /// Returns the name by which a fault selects records like this one.
     pub const fn kind(&self) -> &'static str {
         match self.body {
-            Body::Names { .. } => Self::KINDS[0],
+            Body::Names { .. } | Body::NameCopies(_) => Self::KINDS[0],
             Body::Length { .. } => Self::KINDS[1],
             Body::Data { .. } => Self::KINDS[2],
         }
@@ -308,7 +331,7 @@ impl Record {
                 let (offset, bytes) = self.written_bytes()?;
                 FileActivity::Write { offset, bytes: bytes.to_vec() }
             }
-            Body::Length { .. } | Body::Data { .. } => return None,
+            Body::NameCopies(_) | Body::Length { .. } | Body::Data { .. } => return None,
         })
     }
 
@@ -323,25 +346,26 @@ impl Record {
             },
             Body::Length { size, .. } if size.resized_at == self.serial => Some(RareChange::Resize),
             Body::Data { is_first: true, .. } => Some(RareChange::FirstWrite),
-            Body::Length { .. } | Body::Data { .. } => None,
+            Body::NameCopies(_) | Body::Length { .. } | Body::Data { .. } => None,
         }
     }
 
     /// Returns `None` for a change of names.
     pub(crate) const fn file(&self) -> Option<FileId> {
         match self.body {
-            Body::Names { .. } => None,
+            Body::Names { .. } | Body::NameCopies(_) => None,
             Body::Length { file, .. } | Body::Data { file, .. } => Some(file),
         }
     }
 }
 
-/// Marks further unsynced changes as lost, so that the first write to a block in a hole survives whole or not at all. Linux maps
-/// such a block into its file only after it is written. Each change has its record, or `None` if it is an erasure.
+/// Marks further unsynced changes as lost, so that the first write to a block survives whole or not at all, and so that a file
+/// never ends in a block that was not written. Linux maps a block into its file only after it is written. Each change has its
+/// record, or `None` if it is an erasure.
 pub fn lose_whole_blocks(changes: &[Option<Record>], is_lost: &mut [bool]) {
     let mut lost_blocks = BTreeSet::new();
     for (record, is_lost) in changes.iter().zip(&*is_lost) {
-        if let Some(Record { body: Body::Data { file, changed, fills_hole: true, .. }, .. }) =
+        if let Some(Record { body: Body::Data { file, changed, maps_block: true, .. }, .. }) =
             record
             && *is_lost
         {
@@ -349,9 +373,14 @@ pub fn lose_whole_blocks(changes: &[Option<Record>], is_lost: &mut [bool]) {
         }
     }
     for (record, is_lost) in changes.iter().zip(is_lost) {
-        if let Some(Record { body: Body::Data { file, changed, .. }, .. }) = record {
-            *is_lost |= lost_blocks.contains(&(*file, changed.start / BLOCK_BYTES));
-        }
+        let needed_block = match record.as_ref().map(|record| &record.body) {
+            Some(Body::Data { file, changed, .. }) => (*file, changed.start / BLOCK_BYTES),
+            Some(Body::Length { file, size, .. }) if size.length > size.appended_from => {
+                (*file, (size.length - 1) / BLOCK_BYTES)
+            }
+            _ => continue,
+        };
+        *is_lost |= lost_blocks.contains(&needed_block);
     }
 }
 
@@ -364,9 +393,10 @@ impl fmt::Debug for Record {
                 NameChange::Link { target } => write!(f, "Names(link {path} to {target})"),
                 NameChange::Remove => write!(f, "Names(remove {path})"),
                 NameChange::Rename { from } => write!(f, "Names(rename {from} to {path})"),
-                NameChange::Attributes => write!(f, "Names(set the mode or times of {path})"),
+                NameChange::Attributes => write!(f, "Names(set the attributes of {path})"),
                 NameChange::Checkpoint => f.write_str("Names(all names)"),
             },
+            Body::NameCopies(_) => write!(f, "Names(sync {path})"),
             Body::Length { size, .. } => write!(f, "Length({path}, {}B)", size.length),
             Body::Data { changed, .. } => {
                 write!(f, "Data({path}, {}B at {}B)", changed.end - changed.start, changed.start)
@@ -383,9 +413,28 @@ pub struct Ticket {
     pub(crate) path: Arc<str>,
     /// True if it is the second sync for a file, which covers the name.
     pub(crate) is_for_name: bool,
+    /// `None` if it covers the whole volume.
+    pub(crate) group: Option<Group>,
+}
+
+/// The changes on one volume that a sync can cover without the others.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, StableHash)]
+pub(crate) struct Group {
+    pub(crate) volume: u8,
+    /// `None` for names and erasures, and for all changes of a store whose syncs cover whole volumes.
+    pub(crate) file: Option<FileId>,
+}
+
+impl Group {
+    pub(crate) const JOURNAL: Self = Self { volume: NAMES_VOLUME, file: None };
 }
 
 impl Ticket {
+    /// Returns false if the sync should leave this record of its volume unsynced, because it belongs to another file.
+    pub fn covers(&self, record: &Record) -> bool {
+        self.group.is_none_or(|group| group.file == record.file())
+    }
+
     /// Returns the path of the file or folder. It is empty for a sync of all files.
     pub fn path(&self) -> &str {
         &self.path

@@ -2,8 +2,8 @@
 
 use crate::names::Journal;
 use crate::records::{
-    Area, Attributes, Body, COUNTER_BITS, Edit, FileId, Kind, MAX_LIVES, NAMES_VOLUME, NameChange,
-    RANGE_VOLUME, Record, SECTOR_BYTES, extent_place, is_extent_place,
+    Area, Attributes, Body, COUNTER_BITS, Edit, FileId, Group, Kind, MAX_LIVES, NameChange,
+    RANGE_VOLUME, Record, SECTOR_BYTES,
 };
 use crate::syncs::Disk;
 use crate::{FIRST_TIME, Inode, Level, Store, index, number_of};
@@ -25,7 +25,17 @@ pub struct Cache {
     unwritten: BTreeMap<DiskPlace, Record>,
     /// The errors of syncs that no program has been told of.
     errors: Vec<(FileId, DiskError)>,
-    names_synced_on_linux: u64,
+    synced_files: BTreeMap<FileId, u64>,
+    /// The first serial number of the life that has crashed.
+    first_serial: Option<u64>,
+}
+
+impl Cache {
+    /// Returns the cache for an owner that cannot tell a crash from a power failure. The last write on the disk keeps its length,
+    /// which both allow.
+    pub fn of_unknown_crash() -> Self {
+        Self { first_serial: Some(0), ..Self::default() }
+    }
 }
 
 /// The content of a slot that is not empty.
@@ -51,7 +61,8 @@ impl<'r> Found<'r> {
 pub(crate) struct Slots<'r> {
     /// The slots that are not empty, by their volumes. The copy of a sector stands in the place of its original.
     found: BTreeMap<(u8, DiskSlot), Found<'r>>,
-    extents: BTreeMap<DiskPlace, &'r Record>,
+    /// A crash may have fallen between a write and the record of its length. This is the file and the end of that write.
+    pub(crate) last_write: Option<(FileId, u64)>,
 }
 
 impl<'r> Slots<'r> {
@@ -63,12 +74,6 @@ impl<'r> Slots<'r> {
         self.found
             .range((volume, slots.start)..(volume, slots.end))
             .map(|(place, found)| (place.1, *found))
-    }
-
-    /// Returns the records that faults have taken from these slots. See [`extent_place`].
-    pub(crate) fn extents(&self, slots: Range<DiskSlot>) -> impl Iterator<Item = &'r Record> {
-        let places = extent_place(slots.start)..extent_place(slots.end);
-        self.extents.range(places).map(|(_, record)| *record)
     }
 
     /// Returns each record after its volume and its slot.
@@ -116,9 +121,20 @@ impl FirstFiles {
             used_bytes: 0,
             last_area: Area(0),
             last_serial: 0,
+            listing_seed: 0,
+            free_numbers: BTreeMap::new(),
             journal: Journal::default(),
             disk: Disk::default(),
         })
+    }
+
+    /// Like [`Self::new`], for an owner whose syncs follow [`Ticket::covers`](crate::Ticket::covers). The seed chooses the order
+    /// of the names in folders.
+    pub fn with_separate_syncs(level: Level, listing_seed: u64) -> Self {
+        let mut files = Self::new(level);
+        files.0.disk.separates_files = true;
+        files.0.listing_seed = listing_seed;
+        files
     }
 
     /// Returns the file with this name in a folder.
@@ -148,7 +164,7 @@ impl FirstFiles {
         let content = &mut self.0.inode_mut(file).content;
         content.resize(0);
         for part in bytes.chunks(index(SECTOR_BYTES)) {
-            content.write_sector(content.length, part, false);
+            content.write_sector(content.length, part);
         }
     }
 
@@ -174,6 +190,7 @@ impl FirstFiles {
         let slots = store.read_slots(image, cache);
         store.replay_journal(&slots);
         let has_dropped_name = store.drop_unreachable();
+        store.separate_numbers();
         store.read_contents(&slots, seed);
         if has_dropped_name {
             // Otherwise the name could come back in a later life.
@@ -203,23 +220,22 @@ impl Store {
                 .iter()
                 .filter_map(|(file, inode)| Some((*file, inode.error?)))
                 .collect(),
-            names_synced_on_linux: self.disk.names_synced_on_linux,
+            synced_files: self.disk.synced_files.clone(),
+            first_serial: Some(self.last_serial >> SERIAL_BITS << SERIAL_BITS),
         }
     }
 
     fn read_slots<'r>(&mut self, image: &'r DiskImage<Record>, cache: &'r Cache) -> Slots<'r> {
         let mut slots = Slots::default();
-        let mut newest = 0;
+        let mut newest = None::<&Record>;
         for (place, content) in image.iter() {
             let found = match content {
-                SlotContent::Intact { record, .. } if is_extent_place(place) => {
-                    slots.extents.insert(place, record);
-                    continue;
-                }
                 SlotContent::Intact { home, record } if *home == place => {
-                    newest = newest.max(record.serial);
+                    if newest.is_none_or(|newest| newest.serial < record.serial) {
+                        newest = Some(record);
+                    }
                     // After a crash, any record may still be unsynced.
-                    self.disk.mark_unsynced(volume_of(place), record.file(), record.serial);
+                    self.disk.mark_unsynced(volume_of(place), record);
                     Found::Record(record)
                 }
                 SlotContent::Unreadable => Found::Unreadable,
@@ -233,43 +249,78 @@ impl Store {
             }
         }
         for (place, record) in &cache.latest_writes {
-            if record.serial > newest {
+            if newest.is_none_or(|newest| newest.serial < record.serial) {
                 slots.add(*place, Found::Record(record));
                 self.disk.write(volume_of(*place), place.slot, record.clone());
             }
         }
-        self.disk.names_synced_on_linux = cache.names_synced_on_linux;
+        if let Some(Record { serial, body: Body::Data { file, changed, .. }, .. }) = newest
+            && cache.first_serial.is_some_and(|first| first <= *serial)
+            && cache.latest_writes.is_empty()
+        {
+            slots.last_write = Some((*file, changed.end));
+        }
+        self.disk.synced_files.clone_from(&cache.synced_files);
         slots
     }
 
     fn replay_journal(&mut self, slots: &Slots<'_>) {
         let mut records: Vec<_> = slots.records().filter(|(.., it)| it.file().is_none()).collect();
         records.sort_by_key(|(.., record)| record.serial);
-        let mut chain = Vec::new();
+        let mut accepted = BTreeMap::new();
         let mut checkpoint = None;
         for (volume, _, record) in records {
-            let Body::Names { previous, change, edits } = &record.body else { continue };
             self.journal.volumes.insert(volume);
-            if *change == NameChange::Checkpoint {
-                chain.clear();
-                checkpoint = Some(record.serial);
-            } else if self.level.orders_names() && *previous != self.journal.last {
-                continue;
+            match &record.body {
+                Body::Names { change: NameChange::Checkpoint, .. } => {
+                    checkpoint = Some(record.serial)
+                }
+                Body::Names { previous, .. } => {
+                    if self.level.orders_names() && *previous != self.journal.last {
+                        continue;
+                    }
+                }
+                Body::NameCopies(copies) => {
+                    accepted.extend(copies.iter().map(|copy| (copy.serial, (volume, copy))));
+                    continue;
+                }
+                Body::Length { .. } | Body::Data { .. } => continue,
             }
-            chain.push((volume, record, edits));
+            accepted.insert(record.serial, (volume, record));
             self.journal.last = Some(record.serial);
-            self.journal.replayed.push(record.clone());
         }
-        self.journal.record_count = chain.len();
+        // After a crash, any record of the journal may still be unsynced.
+        if let Some(serial) = self.journal.last {
+            self.journal.unsynced.forget_through(serial);
+        }
         if let Some(serial) = checkpoint {
             self.erase_before_checkpoint(serial);
         }
-        for (volume, record, edits) in chain {
-            self.now = record.time;
-            for edit in edits.iter() {
-                self.apply(edit, record.serial);
+        for (serial, (volume, record)) in accepted {
+            self.journal.replayed.push(record.clone());
+            if let Body::Names { edits, .. } = &record.body
+                && Some(serial) >= checkpoint
+            {
+                self.journal.record_count += 1;
+                self.now = record.time;
+                for edit in edits.iter() {
+                    self.apply(edit, serial);
+                }
+                if !self.level.orders_names() {
+                    self.note_volume(volume, edits);
+                }
             }
-            self.note_volume(volume, edits);
+        }
+    }
+
+    /// Where names have no order, a lost removal can bring back a file whose number another file has got.
+    fn separate_numbers(&mut self) {
+        let mut taken = BTreeSet::new();
+        for (file, inode) in &mut self.inodes {
+            if !taken.insert(inode.details.number) {
+                inode.details.number = file.0;
+                taken.insert(file.0);
+            }
         }
     }
 
@@ -279,19 +330,32 @@ impl Store {
         let mut all = std::mem::take(&mut self.inodes);
         self.inodes.extend(all.remove_entry(&FileId::ROOT));
         self.name_count = 0;
+        // Faults find a file with several names by the same one in each life.
+        let mut shown_names = BTreeMap::new();
         let mut unvisited = vec![FileId::ROOT];
         while let Some(folder) = unvisited.pop() {
             for (name, file) in self.inode(folder).entries.clone() {
                 if let Some(inode) = all.remove(&file) {
-                    self.inodes.insert(file, Inode { links: 0, parent: folder, name, ..inode });
+                    shown_names.insert(file, (inode.parent, inode.name.clone()));
+                    self.inodes
+                        .insert(file, Inode { links: 0, further_names: Vec::new(), ..inode });
                     unvisited.push(file);
                 } else if self.inode(file).attributes.kind == Kind::Folder {
                     // Other first files or a lost rename have given a folder a second name.
+                    let position = self.position_of(&name);
+                    self.inode_mut(folder).listing.remove(&position);
                     self.inode_mut(folder).entries.remove(&name);
                     has_dropped_name = true;
                     continue;
                 }
-                self.inode_mut(file).links += 1;
+                let is_shown =
+                    shown_names.get(&file).is_some_and(|it| it.0 == folder && it.1 == name);
+                let inode = self.inode_mut(file);
+                inode.add_name(folder, name);
+                if is_shown && let Some(last) = inode.further_names.last_mut() {
+                    std::mem::swap(&mut inode.parent, &mut last.0);
+                    std::mem::swap(&mut inode.name, &mut last.1);
+                }
                 self.name_count += 1;
             }
         }
@@ -301,14 +365,16 @@ impl Store {
     /// Erases the areas that no file needs.
     pub(crate) fn collect_garbage(&mut self, slots: &Slots<'_>) {
         let mut handled = BTreeSet::new();
-        for inode in self.inodes.values() {
-            handled.extend(inode.layers.iter().map(|layer| layer.area).chain(inode.length_area));
+        for (file, inode) in &self.inodes {
+            handled.insert(Area(file.0));
+            handled.extend(inode.layers.iter().map(|layer| layer.area));
         }
         for (volume, slot, record) in slots.records() {
             let Some(file) = record.file() else { continue };
             let area = Area::of(slot);
             if handled.insert(area) {
-                let awaited = if self.exists(file) { volume } else { NAMES_VOLUME };
+                let awaited =
+                    if self.exists(file) { self.disk.group_of(file) } else { Group::JOURNAL };
                 self.disk.erase_after_sync(awaited, volume, area.slots());
             }
         }

@@ -1,11 +1,11 @@
 //! The changes that are on their way to the disk, and the syncs that make them durable.
 
-use crate::content::sectors_of;
+use crate::content::{BLOCK_BYTES, sectors_of};
 use crate::records::{
-    Body, DiskChange, FileId, Kind, NAMES_VOLUME, RANGE_VOLUME, Record, SECTOR_BYTES, SyncId,
-    Ticket, names_slot,
+    Body, DiskChange, FileId, Group, Kind, NAMES_VOLUME, RANGE_VOLUME, Record, SECTOR_BYTES,
+    SyncId, Ticket, names_slot,
 };
-use crate::{Level, Store};
+use crate::{Inode, Level, MAX_FILE_BYTES, Store};
 use interregnum_core::{DiskError, DiskPlace, DiskSlot, Volume};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -14,14 +14,14 @@ use std::sync::Arc;
 /// After this many changes, all volumes are synced, as Linux writes back when much is unsynced. This bounds the memory of the
 /// simulated disk. They hold at most 64 MiB.
 pub(crate) const WRITE_BACK_CHANGES: usize = 1 << 17;
-/// A record of a length lists all layers of its file. This many of them count as one more change.
-const LAYERS_PER_CHANGE: usize = 4;
 
 #[derive(Default)]
 pub(crate) struct Disk {
     changes: Vec<DiskChange>,
-    /// The volumes with changes for which no sync has begun.
-    unsynced: BTreeMap<u8, Batch>,
+    /// True if the owner of the store follows [`Ticket::covers`]. Otherwise each sync covers its whole volume.
+    pub(crate) separates_files: bool,
+    /// The changes for which no sync has begun.
+    unsynced: BTreeMap<Group, Batch>,
     /// The syncs that are under way, each with its volume.
     syncs: BTreeMap<SyncId, (u8, Batch)>,
     sync_count: u64,
@@ -30,10 +30,8 @@ pub(crate) struct Disk {
     written_back_count: usize,
     /// The latest sync that the store has begun by itself.
     last_write_back: Option<SyncId>,
-    /// The journal is known to be durable before this serial number.
-    journal_durable_before: u64,
-    /// At the level Linux, the syncs so far would have made the journal durable before this serial number.
-    pub(crate) names_synced_on_linux: u64,
+    /// For each file, the latest serial number at its latest `fsync`. It is kept where that call does not cover the name.
+    pub(crate) synced_files: BTreeMap<FileId, u64>,
     /// The sectors that a failed sync may have kept from the disk.
     pub(crate) unwritten: BTreeMap<DiskPlace, Record>,
     pub(crate) uses_range_volume: bool,
@@ -46,29 +44,55 @@ struct Batch {
     /// The records of sectors that this life has written.
     sectors: Vec<(DiskPlace, Record)>,
     last_serial: u64,
-    /// The value of [`Disk::names_synced_on_linux`] once the sync is complete.
-    names_on_linux: u64,
+    /// The serial numbers of the changes of names of which it has copies.
+    copied_names: Vec<u64>,
+    /// The entry for [`Disk::synced_files`] once the sync is complete.
+    synced_file: Option<(FileId, u64)>,
     /// The slots that no recovery needs once these changes are durable, each after its volume.
     garbage: Vec<(u8, Range<DiskSlot>)>,
     /// The error of another sync of the volume that has failed in the meantime.
     error: Option<DiskError>,
 }
 
+impl Batch {
+    fn add(&mut self, other: Self) {
+        self.files.extend(other.files);
+        self.sectors.extend(other.sectors);
+        self.last_serial = self.last_serial.max(other.last_serial);
+        self.copied_names.extend(other.copied_names);
+        self.garbage.extend(other.garbage);
+    }
+}
+
 impl Disk {
+    fn group(&self, volume: u8, file: Option<FileId>) -> Group {
+        Group { volume, file: file.filter(|_| self.separates_files) }
+    }
+
+    pub(crate) fn group_of(&self, file: FileId) -> Group {
+        self.group(file.volume(), Some(file))
+    }
+
     pub(crate) fn write(&mut self, volume: u8, slot: DiskSlot, record: Record) {
-        self.mark_unsynced(volume, record.file(), record.serial);
         self.change_count += 1;
-        if let Body::Length { layers, .. } = &record.body {
-            self.change_count += layers.len() / LAYERS_PER_CHANGE;
-        }
         let place = DiskPlace { volume: Volume::Local(volume), slot };
-        if let Body::Data { .. } = record.body {
-            self.unwritten.remove(&place);
-            self.unsynced.entry(volume).or_default().sectors.push((place, record.clone()));
+        // A crash can fall between two changes. So it can cut a write short at a block, as `SIGKILL` does on Linux.
+        let mut continues_block = false;
+        let batch = self.batch_with(volume, record.file(), record.serial);
+        match &record.body {
+            Body::Data { changed, .. } => {
+                batch.sectors.push((place, record.clone()));
+                self.unwritten.remove(&place);
+                continues_block = !changed.start.is_multiple_of(BLOCK_BYTES);
+            }
+            Body::NameCopies(records) => {
+                batch.copied_names.extend(records.iter().map(|it| it.serial))
+            }
+            Body::Names { .. } | Body::Length { .. } => {}
         }
         match self.changes.last_mut() {
             Some(DiskChange::Write(first, records))
-                if first.offset(records.len() as u64) == place =>
+                if continues_block && first.offset(records.len() as u64) == place =>
             {
                 records.push(record);
             }
@@ -76,35 +100,62 @@ impl Disk {
         }
     }
 
-    pub(crate) fn mark_unsynced(&mut self, volume: u8, file: Option<FileId>, serial: u64) {
-        self.uses_range_volume |= volume == RANGE_VOLUME;
-        let batch = self.unsynced.entry(volume).or_default();
-        batch.files.extend(file);
-        batch.last_serial = batch.last_serial.max(serial);
+    pub(crate) fn mark_unsynced(&mut self, volume: u8, record: &Record) {
+        self.batch_with(volume, record.file(), record.serial);
     }
 
-    /// Erases slots of `volume` when all changes that the volume `awaited` has now are durable.
-    pub(crate) fn erase_after_sync(&mut self, awaited: u8, volume: u8, slots: Range<DiskSlot>) {
+    /// Notes an unsynced change, and returns its batch.
+    fn batch_with(&mut self, volume: u8, file: Option<FileId>, serial: u64) -> &mut Batch {
+        self.uses_range_volume |= volume == RANGE_VOLUME && file.is_some();
+        let batch = self.unsynced.entry(self.group(volume, file)).or_default();
+        batch.files.extend(file);
+        batch.last_serial = batch.last_serial.max(serial);
+        batch
+    }
+
+    /// Erases slots of `volume` when all changes that the group `awaited` has now are durable.
+    pub(crate) fn erase_after_sync(&mut self, awaited: Group, volume: u8, slots: Range<DiskSlot>) {
         self.unsynced.entry(awaited).or_default().garbage.push((volume, slots));
     }
 
-    /// Returns true if the volume may have changes that are not durable.
+    /// Returns true if the volume may have changes of names that are not durable.
     fn is_busy(&self, volume: u8) -> bool {
-        self.unsynced.contains_key(&volume) || self.syncs.values().any(|sync| sync.0 == volume)
+        self.unsynced.contains_key(&Group { volume, file: None })
+            || self.syncs.values().any(|sync| sync.0 == volume)
     }
 
     fn erase(&mut self, volume: u8, slots: Range<DiskSlot>) {
-        self.mark_unsynced(volume, None, 0);
+        self.batch_with(volume, None, 0);
         self.changes.push(DiskChange::Erase(Volume::Local(volume), slots));
     }
 
-    pub(crate) fn begin_sync(&mut self, volume: u8, path: Arc<str>, is_for_name: bool) -> SyncId {
+    pub(crate) fn sync_volume(&mut self, volume: u8, path: Arc<str>, is_for_name: bool) -> SyncId {
+        let groups = Group { volume, file: None }..=Group { volume, file: Some(FileId(u64::MAX)) };
+        let mut all = Batch::default();
+        for (_, batch) in self.unsynced.extract_if(groups, |_, _| true) {
+            all.add(batch);
+        }
+        let number = self.next_sync();
+        self.begin_sync(volume, all, Ticket { number, path, is_for_name, group: None })
+    }
+
+    fn sync_group(&mut self, group: Group, path: Arc<str>) -> SyncId {
+        let batch = self.unsynced.remove(&group).unwrap_or_default();
+        let number = self.next_sync();
+        let covered = Some(group).filter(|_| self.separates_files);
+        let ticket = Ticket { number, path, is_for_name: false, group: covered };
+        self.begin_sync(group.volume, batch, ticket)
+    }
+
+    const fn next_sync(&mut self) -> SyncId {
         self.sync_count += 1;
-        let number = SyncId(self.sync_count);
-        let batch = self.unsynced.remove(&volume).unwrap_or_default();
+        SyncId(self.sync_count)
+    }
+
+    fn begin_sync(&mut self, volume: u8, batch: Batch, ticket: Ticket) -> SyncId {
+        let number = ticket.number;
         self.syncs.insert(number, (volume, batch));
-        self.changes
-            .push(DiskChange::Sync(Volume::Local(volume), Ticket { number, path, is_for_name }));
+        self.changes.push(DiskChange::Sync(Volume::Local(volume), ticket));
         number
     }
 }
@@ -136,95 +187,112 @@ impl Store {
 
     /// Begins the syncs that make a file or a folder durable. The level says which names they cover.
     pub fn sync(&mut self, file: FileId) -> Vec<SyncId> {
+        self.sync_range(file, 0..MAX_FILE_BYTES)
+    }
+
+    /// Begins the syncs that make these bytes of a file durable, as `O_SYNC` does. At the level Linux, they cover its name.
+    pub fn sync_range(&mut self, file: FileId, range: Range<u64>) -> Vec<SyncId> {
         if self.inode(file).attributes.kind != Kind::Regular {
             return self.sync_folder(file);
         }
-        let path = self.subject(file);
-        let mut syncs = vec![self.disk.begin_sync(file.volume(), Arc::clone(&path), false)];
-        if self.sync_must_cover_name(file) {
-            syncs.push(self.disk.begin_sync(NAMES_VOLUME, path, true));
+        let volume = file.volume();
+        // Where names have no order, the changes of its attributes are on the volume of the file, but not in its group.
+        let has_separate_attributes =
+            !self.level.orders_names() && self.disk.separates_files && self.disk.is_busy(volume);
+        let mut syncs = vec![self.sync_content(file, range)];
+        if has_separate_attributes {
+            syncs.push(self.disk.sync_group(Group { volume, file: None }, self.subject(file)));
         }
-        if self.inode(file).edited_at >= self.disk.names_synced_on_linux {
-            self.note_names_on_linux(syncs[0]);
+        if self.is_unsynced_edit(file, self.inode(file).edited_at) {
+            syncs.push(self.sync_names_of(file));
+        }
+        if self.level != Level::Linux
+            && let Some((_, batch)) = self.disk.syncs.get_mut(&syncs[0])
+        {
+            batch.synced_file = Some((file, self.last_serial));
         }
         syncs
     }
 
-    fn sync_must_cover_name(&self, file: FileId) -> bool {
+    /// Like [`Self::sync_range`], for `fdatasync` and `O_DSYNC`. They cover the name only if the file is new or has grown, because
+    /// only then must the file system write its journal.
+    pub fn sync_data(&mut self, file: FileId, range: Range<u64>) -> Vec<SyncId> {
         let inode = self.inode(file);
-        self.level == Level::Linux
-            && inode.is_in_journal
-            && inode.edited_at >= self.disk.journal_durable_before
-    }
-
-    fn note_names_on_linux(&mut self, sync: SyncId) {
-        if let Some((_, batch)) = self.disk.syncs.get_mut(&sync) {
-            batch.names_on_linux = self.last_serial + 1;
+        if inode.attributes.kind != Kind::Regular
+            || inode.has_unsynced_allocation()
+            || self.is_unsynced_edit(file, inode.edit_before_allocation)
+        {
+            return self.sync_range(file, range);
         }
+        vec![self.sync_content(file, range)]
     }
 
     fn sync_folder(&mut self, folder: FileId) -> Vec<SyncId> {
-        let path = self.subject(folder);
         if self.level.orders_names() {
-            return vec![self.disk.begin_sync(NAMES_VOLUME, path, false)];
+            return vec![self.sync_names_of(folder)];
         }
+        let path = self.subject(folder);
         let mut volumes = std::mem::take(&mut self.inode_mut(folder).other_volumes);
         volumes.retain(|volume| self.disk.is_busy(*volume));
         self.inode_mut(folder).other_volumes.clone_from(&volumes);
         volumes.insert(folder.volume());
         // After a failed sync, only a checkpoint has some of the names.
-        if self.journal.checkpoint >= Some(self.disk.journal_durable_before) {
+        if self.journal.checkpoint >= Some(self.journal.unsynced.durable_before) {
             self.write_checkpoint();
             volumes.insert(NAMES_VOLUME);
         }
         let mut syncs = Vec::new();
         for volume in volumes {
-            syncs.push(self.disk.begin_sync(volume, Arc::clone(&path), false));
+            syncs.push(self.disk.sync_group(Group { volume, file: None }, Arc::clone(&path)));
         }
-        self.note_names_on_linux(syncs[0]);
         syncs
     }
 
-    /// Begins the syncs that make these bytes of a file durable. If its length or its name may not be durable yet, they cover the
-    /// whole file.
-    pub fn sync_range(&mut self, file: FileId, range: Range<u64>) -> Vec<SyncId> {
+    /// Begins the sync of these bytes. It covers the whole file if a copy of their sectors would not do.
+    fn sync_content(&mut self, file: FileId, range: Range<u64>) -> SyncId {
         let inode = self.inode(file);
-        let numbers = sectors_of(&range);
+        let path = self.subject(file);
+        let group = self.disk.group_of(file);
+        // Linux writes whole blocks.
+        let unit = if self.level == Level::Linux { BLOCK_BYTES } else { SECTOR_BYTES };
+        let covered = range.start - range.start % unit..range.end.next_multiple_of(unit);
         let is_outside = |(_, record): &(DiskPlace, Record)| match &record.body {
             Body::Data { file: own, changed, .. } => {
-                *own == file && !numbers.contains(&(changed.start / SECTOR_BYTES))
+                *own == file && !covered.contains(&changed.start)
             }
             _ => false,
         };
-        let unsynced = self.disk.unsynced.get(&file.volume());
+        let needs_length = inode.has_unsynced_allocation();
+        let unsynced = self.disk.unsynced.get(&group);
         if inode.links == 0
-            || inode.attributes.kind != Kind::Regular
-            || inode.synced_through < Some(inode.length_at)
-            || self.sync_must_cover_name(file)
+            || inode.synced_through < Some(inode.resized_at)
+            || (needs_length && range.end < inode.content.length)
             || !unsynced.is_some_and(|batch| batch.sectors.iter().any(is_outside))
         {
-            return self.sync(file);
+            return self.disk.sync_group(group, path);
         }
-        let path = self.subject(file);
-        let sectors = inode.content.sectors.range(numbers);
+        let sectors = inode.content.sectors.range(sectors_of(&covered));
         let copies: Vec<_> = sectors.map(|(number, sector)| (*number, sector.clone())).collect();
         for (number, sector) in copies {
             let start = number * SECTOR_BYTES;
             let bytes = start..start + sector.bytes.len() as u64;
             self.record_sector(file, RANGE_VOLUME, sector, bytes, false, Arc::clone(&path));
         }
-        vec![self.disk.begin_sync(RANGE_VOLUME, path, false)]
+        if needs_length {
+            self.record_length(file, RANGE_VOLUME, Arc::clone(&path));
+        }
+        self.disk.sync_volume(RANGE_VOLUME, path, false)
     }
 
     /// Begins the syncs that make everything durable, and returns them with those that are already under way.
     pub fn sync_all(&mut self) -> Vec<SyncId> {
         // The garbage of removed files waits for this volume, and needs all changes of names to be durable.
-        if !self.level.orders_names() && self.disk.unsynced.contains_key(&NAMES_VOLUME) {
+        if !self.level.orders_names() && self.disk.unsynced.contains_key(&Group::JOURNAL) {
             self.write_checkpoint();
         }
         self.disk.written_back_count = self.disk.change_count;
-        while let Some(volume) = self.disk.unsynced.keys().next() {
-            self.disk.begin_sync(*volume, "".into(), false);
+        while let Some(group) = self.disk.unsynced.keys().next() {
+            self.disk.sync_volume(group.volume, "".into(), false);
         }
         self.disk.syncs.keys().copied().collect()
     }
@@ -245,10 +313,10 @@ impl Store {
             return Some(error);
         }
         if volume == NAMES_VOLUME {
-            self.disk.journal_durable_before =
-                self.disk.journal_durable_before.max(batch.last_serial + 1);
+            self.journal.unsynced.on_sync_of_journal(batch.last_serial);
         }
-        self.disk.names_synced_on_linux = self.disk.names_synced_on_linux.max(batch.names_on_linux);
+        self.journal.unsynced.on_sync_of_copies(&batch.copied_names);
+        self.disk.synced_files.extend(batch.synced_file);
         for file in batch.files {
             if volume == file.volume()
                 && let Some(inode) = self.inodes.get_mut(&file)
@@ -268,24 +336,37 @@ impl Store {
     /// Writes the names or lengths again that a failed sync may have lost, because later records build on them. As on Linux,
     /// the data is not written again.
     fn repair(&mut self, volume: u8, batch: Batch, error: DiskError) {
-        if self.journal.volumes.contains(&volume) {
+        if volume != RANGE_VOLUME && self.journal.volumes.contains(&volume) {
             self.write_checkpoint();
         }
         self.disk.unwritten.extend(batch.sectors);
+        // The garbage of several files cannot wait for one sync. The next start collects it.
+        if batch.files.len() <= 1 {
+            let awaited = self.disk.group(volume, batch.files.first().copied());
+            self.disk.unsynced.entry(awaited).or_default().garbage.extend(batch.garbage);
+        }
         for file in batch.files {
             let Some(inode) = self.inodes.get_mut(&file) else { continue };
             inode.error = Some(error);
             inode.failed_sync_count += 1;
             let length = inode.content.length;
-            if self.write_length(file, length, false).is_err() {
-                self.inode_mut(file).error = Some(DiskError::Full);
-            }
+            self.write_length(file, length, false).expect("only a cut needs a new area");
         }
-        self.disk.unsynced.entry(volume).or_default().garbage.extend(batch.garbage);
     }
 
     /// Returns the error, once, if any sync has failed to make changes of this file durable.
     pub fn take_error(&mut self, file: FileId) -> Option<DiskError> {
         self.inodes.get_mut(&file)?.error.take()
+    }
+}
+
+impl Inode {
+    pub(crate) const fn note_allocation(&mut self, serial: u64) {
+        self.allocated_at = serial;
+        self.edit_before_allocation = self.edited_at;
+    }
+
+    fn has_unsynced_allocation(&self) -> bool {
+        self.synced_through < Some(self.allocated_at)
     }
 }

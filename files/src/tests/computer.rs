@@ -53,7 +53,7 @@ pub(super) struct Computer {
 }
 
 fn boot(level: Level, image: &DiskImage<Record>, cache: &Cache, life: Life) -> Store {
-    let mut first_files = FirstFiles::new(level);
+    let mut first_files = FirstFiles::with_separate_syncs(level, 0);
     let first = first_files.add(FileId::ROOT, b"first", Kind::Regular, 0o644).unwrap();
     first_files.fill(first, &[9; 600]);
     first_files.recover(image, cache, life, 0).unwrap()
@@ -76,28 +76,33 @@ impl Computer {
         let changes = self.store.take_changes();
         let is_done = changes.is_empty();
         for change in changes {
-            match change {
-                DiskChange::Write(first, records) => {
-                    for (count, record) in (0..).zip(records) {
-                        self.unsynced.push(Change::Write(first.offset(count), record));
-                    }
-                }
-                DiskChange::Erase(volume, slots) => {
-                    self.unsynced.push(Change::Erase(volume, slots))
-                }
-                DiskChange::Sync(volume, ticket) => {
-                    let fails = std::mem::take(&mut self.fails_next_sync);
-                    for change in self.unsynced.extract_if(.., |change| change.volume() == volume) {
-                        if !fails {
-                            change.apply_to(&mut self.durable);
-                        }
-                    }
-                    self.store.end_sync(ticket.number, fails.then_some(DiskError::Io));
-                }
-            }
+            self.take(change);
         }
         if !is_done {
             self.settle();
+        }
+    }
+
+    fn take(&mut self, change: DiskChange) {
+        match change {
+            DiskChange::Write(first, records) => {
+                for (count, record) in (0..).zip(records) {
+                    self.unsynced.push(Change::Write(first.offset(count), record));
+                }
+            }
+            DiskChange::Erase(volume, slots) => self.unsynced.push(Change::Erase(volume, slots)),
+            DiskChange::Sync(volume, ticket) => {
+                let fails = std::mem::take(&mut self.fails_next_sync);
+                let is_covered = |change: &mut Change| {
+                    change.volume() == volume && change.record().is_none_or(|it| ticket.covers(&it))
+                };
+                for change in self.unsynced.extract_if(.., is_covered) {
+                    if !fails {
+                        change.apply_to(&mut self.durable);
+                    }
+                }
+                self.store.end_sync(ticket.number, fails.then_some(DiskError::Io));
+            }
         }
     }
 
@@ -113,6 +118,20 @@ impl Computer {
         self.settle();
         self.store = self.next_life(&self.store.cache());
         self.life.0 += 1;
+    }
+
+    /// Crashes when the disk has got only some of the latest changes.
+    pub(super) fn crash_after_changes(&mut self, count: usize) {
+        for change in self.store.take_changes().into_iter().take(count) {
+            self.take(change);
+        }
+        self.crash();
+    }
+
+    pub(super) fn lose_all_unsynced(&mut self) {
+        self.settle();
+        self.unsynced.clear();
+        self.lose_power();
     }
 
     pub(super) fn lose_power(&mut self) -> Vec<Loss> {

@@ -22,6 +22,10 @@ fn lost_data_is_described_by_its_place() {
     let appends = [
         (Rule::Appends, "`first` loses its last 1,000 bytes"),
         (Rule::Appends, "`first` loses its last 504 bytes"),
+        (
+            Rule::ZerosAfterAppend,
+            "`first` has zeros instead of the appended bytes in the sector at byte 3,584",
+        ),
     ];
     let append = |computer: &mut Computer| {
         computer.resize("first", 3_600);

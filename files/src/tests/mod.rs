@@ -2,6 +2,7 @@
 
 mod computer;
 mod descriptions;
+mod names;
 mod other_levels;
 mod random_work;
 
@@ -49,14 +50,39 @@ fn the_first_write_to_a_block_in_a_hole_survives_whole_and_later_ones_only_with_
 }
 
 #[test]
-fn a_prefix_of_appends_survives_which_ends_with_a_write_or_a_block() {
+fn an_append_within_a_block_may_leave_zeros() {
+    let expected = ["first: 600x9", "first: 600x9 4x0", "first: 600x9 4x1"];
+    assert_leaves(Level::Linux, |computer| computer.write("first", 600, &[1; 4]), &expected);
+}
+
+#[test]
+fn a_longer_overwrite_may_survive_without_its_length() {
+    let expected = ["first: 600x9", "first: 599x9 1x1", "first: 600x9 1x0", "first: 599x9 2x1"];
+    assert_leaves(Level::Linux, |computer| computer.write("first", 599, &[1; 2]), &expected);
+}
+
+#[test]
+fn an_appended_block_is_whole_or_missing_and_the_last_one_is_never_missing() {
     let work = |computer: &mut Computer| {
-        computer.write("first", 600, &[1; 500]);
-        computer.write("first", 4_000, &[2; 100]);
+        computer.sync("log");
+        computer.write("log", 0, &[1; 4_100]);
     };
-    let expected = ["600x9", "600x9 500x1", "600x9 500x1 2900x0 96x2", "600x9 500x1 2900x0 100x2"]
-        .map(|runs| format!("first: {runs}"));
+    let expected =
+        ["", " 4096x1", " 4100x1", " 4096x0 4x1"].map(|runs| format!("first: 600x9, log:{runs}"));
     assert_leaves(Level::Linux, work, &expected.each_ref().map(String::as_str));
+}
+
+#[test]
+fn a_crash_cuts_a_write_only_at_a_block() {
+    let mut states = BTreeSet::new();
+    for count in 0..5 {
+        let mut computer = Computer::new(Level::Linux, 0);
+        computer.write("first", 599, &[1; 4_000]);
+        computer.crash_after_changes(count);
+        states.insert(computer.summary());
+    }
+    let expected = ["first: 600x9", "first: 599x9 3497x1", "first: 599x9 4000x1"];
+    assert_eq!(states, expected.map(str::to_owned).into());
 }
 
 #[test]
@@ -113,13 +139,32 @@ fn traces_show_only_the_end_of_a_deep_path() {
 }
 
 #[test]
-fn truncations_that_pile_up_count_for_the_limit_of_changes() {
+fn very_many_truncations_pile_up_without_recursion() {
     let mut computer = Computer::new(Level::Linux, 0);
-    for sector in 1..100 {
+    for sector in 1..30_000 {
         computer.resize("first", sector * SECTOR_BYTES + 1);
         computer.resize("first", sector * SECTOR_BYTES);
     }
-    assert!(computer.store.change_count() > 1_000);
+    computer.crash();
+    assert_eq!(computer.store.inode(computer.find("first").unwrap()).layers.len(), 30_000);
+}
+
+#[test]
+fn among_many_files_a_sync_covers_and_fails_only_its_own() {
+    let mut computer = Computer::new(Level::Linux, 0);
+    let names = Vec::from_iter((0..600).map(|number| format!("{number}")));
+    let files = Vec::from_iter(names.iter().map(|name| computer.open(name)));
+    computer.store.sync_all();
+    for name in &names {
+        computer.write(name, 0, &[1]);
+    }
+    computer.sync("0");
+    computer.fails_next_sync = true;
+    computer.sync("1");
+    let failed = files.iter().filter(|file| computer.store.take_error(**file).is_some());
+    assert_eq!(Vec::from_iter(failed), [&files[1]]);
+    computer.lose_all_unsynced();
+    assert_eq!(computer.summary().matches("1x1").count(), 1);
 }
 
 #[test]
@@ -219,17 +264,37 @@ fn a_destroyed_sector_does_not_take_the_synced_appends_after_it() {
 }
 
 #[test]
-fn a_sync_of_a_range_covers_no_other_overwrite() {
-    let work = |computer: &mut Computer| {
-        computer.sync("first");
-        computer.write("first", 0, &[1]);
+fn a_sync_of_a_range_covers_no_overwrite_in_another_block() {
+    fn overwrite(computer: &mut Computer, synced: std::ops::Range<u64>) {
+        computer.write("first", 0, &[1; 4_097]);
         computer.sync("first");
         computer.write("first", 0, &[2]);
-        computer.write("first", 599, &[3]);
+        computer.write("first", synced.start, &[3]);
         let file = computer.open("first");
-        computer.store.sync_range(file, 599..600);
-    };
-    assert_leaves(Level::Linux, work, &["first: 1x1 598x9 1x3", "first: 1x2 598x9 1x3"]);
+        computer.store.sync_data(file, synced);
+    }
+    let within = ["first: 4096x1 1x3", "first: 1x2 4095x1 1x3"];
+    assert_leaves(Level::Linux, |computer| overwrite(computer, 4_096..4_097), &within);
+    let appended = ["first: 4097x1 1x3", "first: 1x2 4096x1 1x3"];
+    assert_leaves(Level::Linux, |computer| overwrite(computer, 4_097..4_098), &appended);
+    assert_leaves(
+        Level::Linux,
+        |computer| overwrite(computer, 4_095..4_096),
+        &["first: 1x2 4094x1 1x3 1x1"],
+    );
+}
+
+#[test]
+fn a_reserved_range_counts_once_and_stays_reserved_while_the_file_grows() {
+    let mut computer = Computer::new(Level::Linux, 0);
+    let file = computer.open("log");
+    for _ in 0..2 {
+        computer.store.reserve(file, 1_024..2_048).unwrap();
+    }
+    computer.write("log", 4_096, &[1; 4_096]);
+    assert_eq!(computer.store.inode(file).content.used_bytes(), 1_024 + 4_096);
+    computer.store.is_full = true;
+    assert_eq!(computer.store.write(file, 1_024, &[1; 2_000]).unwrap(), 1_024);
 }
 
 #[test]
@@ -241,6 +306,19 @@ fn reserved_space_outlasts_a_restart_and_a_full_disk() {
     computer.store.is_full = true;
     assert_eq!(computer.store.write(file, 1_000, &[1; 2_000]).unwrap(), 1_048);
     assert!(computer.store.write(file, 2_048, &[1]).is_err());
+}
+
+#[test]
+fn reserved_space_outlasts_the_loss_of_an_append() {
+    for seed in 0..20 {
+        let mut computer = Computer::new(Level::Linux, seed);
+        let file = computer.open("first");
+        computer.store.reserve(file, 0..16_384).unwrap();
+        computer.sync("first");
+        computer.write("first", 600, &[1; 5_000]);
+        computer.lose_power();
+        assert_eq!(computer.store.inode(file).content.used_bytes(), 16_384);
+    }
 }
 
 #[test]

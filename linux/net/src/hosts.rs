@@ -92,7 +92,8 @@ impl Hosts {
     }
 
     /// Returns true if a socket of the own node can have this address.
-    pub(crate) fn is_own_address(&self, ip: IpAddr) -> bool {
+    #[must_use]
+    pub fn is_own_address(&self, ip: IpAddr) -> bool {
         ip.is_loopback() || ip.is_unspecified() || ip == self.address_of(self.own)
     }
 

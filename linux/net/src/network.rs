@@ -160,6 +160,15 @@ impl Network {
         }
     }
 
+    /// Delivers the next packet to the own node at once if it belongs to TCP, as Linux does within the call that has sent it.
+    /// Returns false if there is no such packet. This is for an owner in which calls take time.
+    pub fn hasten_own_segment(&mut self) -> bool {
+        let next = self.loopback.pop_front_if(|(_, it)| matches!(it.content, Content::Tcp(_)));
+        let Some((_, packet)) = next else { return false };
+        self.receive_packet(self.hosts.own, &packet);
+        true
+    }
+
     /// Returns true if there are packets, notes or activities to take.
     #[must_use]
     pub const fn has_output(&self) -> bool {

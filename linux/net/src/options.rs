@@ -12,6 +12,9 @@ pub type OptionName = (c_int, c_int);
 
 const BOUND_DEVICE: OptionName = (SOL_SOCKET, SO_BINDTODEVICE);
 
+/// Linux has no option with a higher number at any level that is simulated.
+const MAX_OPTION_NUMBER: c_int = 127;
+
 /// The default size of each buffer of TCP. Linux lets such buffers grow, and the simulation does not.
 const TCP_BUFFER_BYTES: c_int = 128 << 10;
 /// The usual value of `rmem_default`, `rmem_max`, `wmem_default` and `wmem_max`.
@@ -56,7 +59,7 @@ fn form_of(name: OptionName) -> Option<Form> {
     let number = |default, min, max| Form::Number { default, min, max };
     Some(match name {
         (SOL_SOCKET, SO_REUSEADDR | SO_REUSEPORT | SO_KEEPALIVE | SO_BROADCAST | SO_OOBINLINE)
-        | (SOL_SOCKET, SO_PASSCRED)
+        | (SOL_SOCKET, SO_PASSCRED | SO_TIMESTAMP | SO_TIMESTAMPNS)
         | (IPPROTO_TCP, TCP_NODELAY | TCP_CORK)
         | (IPPROTO_UDP, UDP_GRO)
         | (IPPROTO_IP, IP_PKTINFO | IP_RECVTOS | IP_FREEBIND | IP_TRANSPARENT)
@@ -73,7 +76,9 @@ fn form_of(name: OptionName) -> Option<Form> {
         (IPPROTO_TCP, TCP_KEEPIDLE) => number(7200, 1, 32_767),
         (IPPROTO_TCP, TCP_KEEPINTVL) => number(75, 1, 32_767),
         (IPPROTO_TCP, TCP_KEEPCNT) => number(9, 1, 127),
-        (IPPROTO_TCP, TCP_USER_TIMEOUT) => number(0, 0, c_int::MAX),
+        (IPPROTO_TCP, TCP_USER_TIMEOUT | TCP_FASTOPEN) => number(0, 0, c_int::MAX),
+        (IPPROTO_TCP, TCP_DEFER_ACCEPT | TCP_NOTSENT_LOWAT) => number(0, c_int::MIN, c_int::MAX),
+        (SOL_SOCKET, SO_RCVLOWAT | SO_SNDLOWAT) => number(1, c_int::MIN, c_int::MAX),
         (IPPROTO_TCP, TCP_QUICKACK) => number(1, c_int::MIN, c_int::MAX),
         (IPPROTO_TCP, TCP_MAXSEG) => number(536, 0, 32_767),
         (IPPROTO_UDP, UDP_SEGMENT) => number(0, 0, 65_535),
@@ -175,7 +180,7 @@ impl Options {
     /// Fails as Linux does, or if the option is not simulated.
     pub fn set(&mut self, name: OptionName, bytes: &[u8]) -> Result<(), Error> {
         let level = name.0;
-        if !self.has_level(level) {
+        if !self.has_level(level) || !(0..=MAX_OPTION_NUMBER).contains(&name.1) {
             return Err(ENOPROTOOPT.into());
         }
         if let Some((_, text)) = UNSUPPORTED.iter().find(|(known, _)| *known == name) {
@@ -277,6 +282,8 @@ impl Network {
             (SOL_SOCKET, SO_TYPE) => SOCK_DGRAM,
             (SOL_SOCKET, SO_PROTOCOL) if is_tcp => IPPROTO_TCP,
             (SOL_SOCKET, SO_PROTOCOL) => IPPROTO_UDP,
+            (IPPROTO_IP, IP_MTU) if self.peer_address(descriptor)?.ip().is_loopback() => 65_535,
+            (IPPROTO_IP, IP_MTU) => 1500,
             _ => return socket.options.value(name),
         };
         Ok(encode_number(number))

@@ -55,6 +55,8 @@ pub(crate) struct Datagrams {
     pub(crate) used_bytes: usize,
     /// The next call reports this once.
     pub(crate) error: Option<c_int>,
+    /// The bytes that calls with `MSG_MORE` have held back, after the receiver that the first of them has named.
+    pub(crate) corked: Option<(Option<SocketAddr>, Vec<u8>)>,
     pub(crate) is_read_shut: bool,
     pub(crate) is_write_shut: bool,
 }

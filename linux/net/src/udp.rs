@@ -40,9 +40,29 @@ impl Network {
         descriptor: c_int,
         message: &Outbound<'_>,
     ) -> Result<usize, Error> {
-        if message.flags & MSG_MORE != 0 {
-            return Err("uses `MSG_MORE` with UDP, which is not simulated".to_owned().into());
+        let udp = self.datagrams(descriptor)?;
+        let has_more = message.flags & MSG_MORE != 0;
+        if udp.corked.is_none() && !has_more {
+            return self.send_whole_datagrams(descriptor, message);
         }
+        let (to, mut bytes) = udp.corked.take().unwrap_or((message.to, Vec::new()));
+        if bytes.len().saturating_add(message.length()) > MAX_V6_BYTES {
+            return Err(EMSGSIZE.into());
+        }
+        bytes.extend(message.parts.concat());
+        if has_more {
+            udp.corked = Some((to, bytes));
+        } else {
+            self.send_whole_datagrams(descriptor, &Outbound { parts: &[&bytes], to, ..*message })?;
+        }
+        Ok(message.length())
+    }
+
+    fn send_whole_datagrams(
+        &mut self,
+        descriptor: c_int,
+        message: &Outbound<'_>,
+    ) -> Result<usize, Error> {
         self.ensure_port(descriptor)?;
         let length = message.length();
         if length > usize::from(u16::MAX) && !self.socket(descriptor)?.options.is_v6 {

@@ -78,8 +78,12 @@ pub(super) enum OnSignal {
     Continues,
     /// The call begins again if the handler has `SA_RESTART`, and otherwise fails with `EINTR`.
     MayRestart,
+    /// The call begins again after the handler.
+    Restarts,
     /// The call fails with `EINTR`.
     Fails,
+    /// Like `Fails`. The call also fails if its process is stopped and continued, without any handler. See signal(7).
+    FailsAlsoAfterStop,
 }
 
 /// Something for which threads wait. A thread may be woken in vain, so each attempt checks its condition again.
@@ -89,6 +93,12 @@ pub(super) enum Channel {
     Object(ObjectId),
     /// A sync that this thread has begun is complete.
     Sync(Tid),
+    /// A call of this thread has released the object that it has held while it waited.
+    Holder(Tid),
+    /// An asynchronous request of this process is complete.
+    AsyncIo(Pid),
+    /// The set of semaphores with this number was removed.
+    Semaphores(c_int),
     /// A lock on a file was released.
     FileLocks,
     /// The wall clock was set.

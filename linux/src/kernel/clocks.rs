@@ -6,16 +6,24 @@ use super::time::{read_timespec, timespec, timeval};
 use interregnum_core::Span;
 use libc::{CLOCK_MONOTONIC, CLOCK_REALTIME, TIMER_ABSTIME, c_int};
 use nix::errno::Errno;
+use std::mem::offset_of;
+use syscalls::Sysno;
 
 /// A sleep ends this much later at most, as on a busy computer. Go looks at its threads every 20 µs, and each look is a stop.
 const MAX_OVERSLEEP: Span = Span::millis(1);
-/// The unit of `times`.
+/// The bound on the error of the wall clock that `adjtimex` reports. Faults of clocks do not keep to it.
+const MAX_ERROR_MICROS: u64 = 10_000;
+/// The unit of `times`, and of the times in `/proc`.
 const CLOCK_TICK: Span = Span::millis(10);
 
 pub(super) fn clock_gettime(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let clockid = call.int(0);
     let tp = call.word(1);
-    call.memory.write(tp, &timespec(kernel.read_clock(clockid)?))?;
+    let reading = match clockid {
+        libc::CLOCK_THREAD_CPUTIME_ID => kernel.thread(call.thread).busy_time,
+        _ => kernel.read_clock(clockid)?,
+    };
+    call.memory.write(tp, &timespec(reading))?;
     Ok(0)
 }
 
@@ -43,9 +51,12 @@ pub(super) fn time(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     Ok(usize::try_from(seconds).unwrap_or(0))
 }
 
+pub(super) const fn in_ticks(time: Span) -> u64 {
+    time.as_nanos() / CLOCK_TICK.as_nanos()
+}
+
 pub(super) fn times(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let buf = call.word(0);
-    let in_ticks = |time: Span| time.as_nanos() / CLOCK_TICK.as_nanos();
     call.memory.write_optional(buf, &[in_ticks(kernel.time.busy()), 0, 0, 0])?;
     Ok(usize::try_from(in_ticks(kernel.uptime())).unwrap_or(0))
 }
@@ -62,6 +73,22 @@ pub(super) fn getrusage(kernel: &mut Kernel, call: &mut Call) -> Outcome {
         _ => return Err(Errno::EINVAL.into()),
     }
     call.memory.write(usage, &words)?;
+    Ok(0)
+}
+
+/// Also answers `clock_adjtime`, which has a clock before the same argument. The clock counts as synchronised.
+pub(super) fn adjtimex(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let buf = if call.number == Sysno::adjtimex { call.word(0) } else { call.word(1) };
+    let modes: u32 = call.memory.read(buf)?;
+    if modes != 0 && modes != libc::ADJ_OFFSET_SS_READ {
+        return Err(Errno::EPERM.into());
+    }
+    let mut words = [0; size_of::<libc::timex>() / 8];
+    let time = timeval(kernel.read_clock(CLOCK_REALTIME)?);
+    words[offset_of!(libc::timex, time) / 8..][..2].copy_from_slice(&time);
+    words[offset_of!(libc::timex, maxerror) / 8] = MAX_ERROR_MICROS;
+    words[offset_of!(libc::timex, tick) / 8] = CLOCK_TICK.as_nanos() / 1000;
+    call.memory.write(buf, &words)?;
     Ok(0)
 }
 

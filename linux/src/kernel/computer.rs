@@ -1,8 +1,9 @@
 //! The calls about the computer: its name, processors, memory and random bytes.
 
 use super::call::{Call, Outcome};
+use super::tasks::Tid;
 use super::time::timespec;
-use super::{Kernel, MEMORY_BYTES};
+use super::{Kernel, MEMORY_BYTES, RELEASE};
 use nix::errno::Errno;
 
 /// The answer of `membarrier` to a query, with one bit for each command.
@@ -13,7 +14,7 @@ const MAX_RANDOM_BYTES: usize = 1 << 25;
 
 pub(super) fn uname(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let buf = call.word(0);
-    let texts = ["Linux", &kernel.launch.host_name, "6.1.0", "#1 SMP", "x86_64", "(none)"];
+    let texts = ["Linux", &kernel.launch.host_name, RELEASE, "#1 SMP", "x86_64", "(none)"];
     let mut fields = [[0_u8; 65]; 6];
     for (field, text) in fields.iter_mut().zip(texts) {
         let length = text.len().min(64);
@@ -77,9 +78,20 @@ pub(super) fn sched_getparam(_: &mut Kernel, call: &mut Call) -> Outcome {
     Ok(0)
 }
 
-/// The call returns 20 minus the nice value, which is always 0 here.
-pub(super) fn getpriority(_: &mut Kernel, _: &mut Call) -> Outcome {
-    Ok(20)
+/// The call returns 20 minus the nice value. All threads of a process have the same one.
+pub(super) fn getpriority(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let who = call.int(1);
+    let process = kernel.threads.get(&Tid(who)).map_or(call.process, |thread| thread.process);
+    Ok((20 - kernel.process(process).nice).unsigned_abs() as usize)
+}
+
+/// Unlike on Linux, a value may be lowered again, because another thread may have raised it.
+pub(super) fn setpriority(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let who = call.int(1);
+    let prio = call.int(2);
+    let process = kernel.threads.get(&Tid(who)).map_or(call.process, |thread| thread.process);
+    kernel.process_mut(process).nice = prio.clamp(-20, 19);
+    Ok(0)
 }
 
 /// All other threads are stopped, so each barrier holds already.

@@ -28,7 +28,10 @@ fn apply(treatment: &Treatment, kernel: &mut Kernel, call: &mut Call) -> Outcome
         Treatment::Simulated(handler) | Treatment::Partial(handler) => handler(kernel, call),
         Treatment::PassedOnIf(_, otherwise) => apply(otherwise, kernel, call),
         Treatment::Ignored => Ok(0),
-        Treatment::Refused(error) => Err(error.into()),
+        Treatment::Refused(error) => {
+            kernel.shortfalls.note_refused_call(call.number);
+            Err(error.into())
+        }
         // The filter never stops a call that is passed on.
         Treatment::PassedOn | Treatment::Unsupported => Err(Stop::Unsupported(format!(
             "makes the system call `{}`, which is not simulated",

@@ -8,7 +8,9 @@ pub(crate) mod files;
 mod io;
 mod listing;
 mod scheduler;
+mod semaphores;
 mod shared_memory;
+mod shortfalls;
 mod table;
 mod tasks;
 mod time;
@@ -19,12 +21,14 @@ use crate::{Network, Packet};
 use files::{DiskChange, Files};
 use interregnum_core::{Activity, DiskError, FingerprintHasher, LocalTime, NodeId, WallTime};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
-use io::Objects;
+use io::{AsyncIo, Objects, WRITES_PER_SPLIT};
 use libc::c_int;
 use litemap::LiteMap;
 use nix::sys::signal::Signal;
 use scheduler::Scheduler;
+use semaphores::Semaphores;
 use shared_memory::Segments;
+use shortfalls::Shortfalls;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::rc::Rc;
@@ -34,6 +38,8 @@ use time::Time;
 /// The user and the group of all programs and their files. Some servers refuse to run as root.
 const USER: u32 = 1000;
 pub(crate) const USER_NAME: &str = "node";
+/// The version of Linux that programs are told about.
+const RELEASE: &str = "6.1.0";
 /// The memory that programs are told about. Some size their heaps and caches by it.
 const MEMORY_BYTES: u64 = 2 << 30;
 /// The default of `RLIMIT_NOFILE`. Some programs allocate, or call `close`, for each possible descriptor.
@@ -127,8 +133,11 @@ pub(crate) struct Kernel {
     pub(crate) digest: FingerprintHasher,
     /// True once a process has accepted a TCP connection.
     pub(crate) has_accepted: bool,
+    pub(crate) shortfalls: Shortfalls,
     launch: Launch,
     objects: Objects,
+    async_io: AsyncIo,
+    writes_per_split: u64,
     /// Those that have not ended.
     processes: LiteMap<Pid, Process>,
     threads: BTreeMap<Tid, Thread>,
@@ -137,6 +146,7 @@ pub(crate) struct Kernel {
     latest_id: c_int,
     futexes: Futexes,
     segments: Segments,
+    semaphores: Semaphores,
     scheduler: Scheduler,
     time: Time,
     rng: SeededRng,
@@ -169,13 +179,17 @@ impl Kernel {
             digest: FingerprintHasher::new(),
             has_accepted: false,
             launch,
+            shortfalls: Shortfalls::default(),
             objects: Objects::default(),
+            async_io: AsyncIo::default(),
+            writes_per_split: rng.choose(&WRITES_PER_SPLIT).copied().unwrap_or(1),
             processes: LiteMap::new(),
             threads: BTreeMap::new(),
             first_process: Pid(first_id),
             latest_id: first_id,
             futexes: Futexes::default(),
             segments: Segments::default(),
+            semaphores: Semaphores::default(),
             scheduler: Scheduler::new(&mut rng),
             time,
             rng,
@@ -184,6 +198,8 @@ impl Kernel {
             _pinning: Pinning::of_this_thread(),
         };
         kernel.set_time(now, wall);
+        // A crash may have left unsynced changes.
+        kernel.plan_write_back();
         kernel.start_first_process()?;
         Ok(kernel)
     }

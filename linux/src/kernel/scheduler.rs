@@ -15,8 +15,8 @@ use syscalls::Sysno;
 
 /// The seed chooses one of these. A thread that can go on must give way after one in so many turns.
 const TURNS_PER_SWITCH: [u64; 3] = [4, 16, 64];
-/// A call takes this time, and once more for each thousand calls since all threads last waited. So a program that polls
-/// without a pause needs few calls for a whole run.
+/// A call takes this time, and once more for each thousand calls since all threads last waited or a program last loaded
+/// something. So a program that polls without a pause needs few calls for a whole run.
 const CALL_TIME: Span = Span::micros(1);
 const CALLS_PER_SLOWDOWN: u64 = 1000;
 /// A thread that yields or spins rests for this time, and once more for each time since it last waited.
@@ -32,7 +32,7 @@ pub(super) struct Scheduler {
     previous: Option<Tid>,
     waiters: BTreeSet<(Channel, Tid)>,
     turns_per_switch: u64,
-    /// The number of calls since all threads last waited.
+    /// The number of calls since all threads last waited, or since [`Kernel::note_loading`].
     busy_calls: u64,
     max_busy_seconds: u64,
     /// The real processor time that is left until all threads must wait.
@@ -81,6 +81,7 @@ impl Kernel {
         loop {
             self.follow_network();
             self.ring_alarms();
+            self.write_back_if_due();
             if self.is_over || self.time.is_used_up() {
                 return;
             }
@@ -92,8 +93,12 @@ impl Kernel {
             }
             let process = self.thread(thread).process;
             self.thread_mut(thread).is_runnable = false;
+            let busy_before = self.time.busy();
             if let Err(Lost(what)) = self.take_turn(thread, ask_disk) {
                 self.refuse(process, &what);
+            }
+            if let Some(thread) = self.threads.get_mut(&thread) {
+                thread.busy_time = thread.busy_time + (self.time.busy() - busy_before);
             }
             if self.scheduler.runnable.is_empty() {
                 self.scheduler.end_busy_period();
@@ -103,14 +108,26 @@ impl Kernel {
 
     /// Returns the time at which [`Self::run`] must be called at the latest.
     pub(crate) fn next_timer(&self) -> Option<LocalTime> {
-        let mut own = self.time.next_alarm();
+        let mut own = earlier(self.time.next_alarm(), self.files.write_back_at);
         if !self.scheduler.runnable.is_empty() {
             own = Some(self.now());
         }
         earlier(own, self.net.next_timer())
     }
 
+    /// Returns the thread whose call is being handled.
+    pub(super) const fn running_thread(&self) -> Option<Tid> {
+        self.scheduler.previous
+    }
+
     fn follow_network(&mut self) {
+        self.exchange_with_network();
+        while self.net.hasten_own_segment() {
+            self.exchange_with_network();
+        }
+    }
+
+    fn exchange_with_network(&mut self) {
         self.take_network_events();
         if self.net.has_output() {
             self.outputs.extend(self.net.take_activities().map(Output::Activity));
@@ -121,8 +138,8 @@ impl Kernel {
     }
 
     fn take_turn(&mut self, thread: Tid, ask_disk: AskDisk<'_>) -> Result<(), Lost> {
-        // `SIGCONT` wakes all threads of a stopped process.
-        if self.process(self.thread(thread).process).is_stopped {
+        // `SIGCONT` wakes all threads of a stopped process. Linux finishes a write to a file before it stops the writer.
+        if self.process(self.thread(thread).process).is_stopped && !self.is_within_write(thread) {
             return Ok(());
         }
         match self.thread_mut(thread).call.take() {
@@ -151,9 +168,10 @@ impl Kernel {
             Event::Spins => return self.rest_after_spin(id),
             Event::Computes => {
                 let seconds = self.scheduler.max_busy_seconds;
+                let place = self.place_of_thread(id);
                 return Err(Lost(format!(
-                    "has computed for {seconds} s of processor time without a pause. It loops without end, or it spins for \
-                     another thread and counts its turns. INTERREGNUM_STEP_SECONDS sets this limit"
+                    "has computed for {seconds} s of processor time without a pause, at last in {place}. It loops without \
+                     end, or it spins for another thread and counts its turns. INTERREGNUM_STEP_SECONDS sets this limit"
                 )));
             }
         }
@@ -163,6 +181,7 @@ impl Kernel {
 
     fn begin_call(&mut self, id: Tid, number: usize, arguments: [usize; 6]) {
         let began_at = self.now();
+        self.shortfalls.count_call();
         let thread = self.thread_mut(id);
         // A program that tries a call from a later Linux can do without it.
         let Some(number) = Sysno::new(number) else {
@@ -223,6 +242,11 @@ impl Kernel {
         Ok(())
     }
 
+    /// Lets calls be quick again, because a program reads a real file or looks for a new one. It is starting, and not polling.
+    pub(super) const fn note_loading(&mut self) {
+        self.scheduler.busy_calls = 0;
+    }
+
     fn spend_call_time(&mut self) {
         self.scheduler.busy_calls += 1;
         self.time.spend(CALL_TIME.times(1 + self.scheduler.busy_calls / CALLS_PER_SLOWDOWN));
@@ -241,7 +265,11 @@ impl Kernel {
                 return Ok(());
             }
             if let Some(restarts) = restarts {
-                return self.interrupt(&call, restarts && on_signal == OnSignal::MayRestart);
+                let restarts = match on_signal {
+                    OnSignal::MayRestart => restarts,
+                    other => other == OnSignal::Restarts,
+                };
+                return self.interrupt(&call, restarts);
             }
         }
         for channel in &channels {
@@ -255,6 +283,7 @@ impl Kernel {
         call.has_waited = true;
         thread.call = Some(call);
         thread.channels = channels;
+        thread.fails_after_stop = on_signal == OnSignal::FailsAlsoAfterStop;
         // The attempt itself may have woken the thread.
         if thread.is_runnable {
             self.end_wait(id);
@@ -278,9 +307,33 @@ impl Kernel {
         Ok(())
     }
 
+    /// Lets the calls fail that Linux does not take up again after a stop. Call this when the node resumes after a pause.
+    pub(crate) fn end_pause(&mut self) {
+        for id in Vec::from_iter(self.threads.keys().copied()) {
+            self.end_call_after_stop(id);
+        }
+    }
+
+    pub(super) fn end_call_after_stop(&mut self, id: Tid) {
+        let thread = self.thread_mut(id);
+        let Some(call) = thread.call.take_if(|call| call.has_waited && thread.fails_after_stop)
+        else {
+            return;
+        };
+        self.release_object_of(id);
+        self.finish_call(
+            id,
+            if call.moved_bytes > 0 { Ok(call.moved_bytes) } else { Err(Errno::EINTR) },
+        );
+        self.wake_thread(id);
+    }
+
     fn rest_after_spin(&mut self, id: Tid) -> Result<(), Lost> {
         if self.threads.len() == 1 && self.time.next_alarm().is_none() {
-            return Err(Lost("repeats the same instructions without end, and has no other thread that could end the loop".to_owned()));
+            let place = self.place_of_thread(id);
+            return Err(Lost(format!(
+                "repeats the same instructions without end in {place}, and has no other thread that could end the loop"
+            )));
         }
         let end = self.back_off(id);
         self.set_alarm(Alarm::Thread(id), Some(end));

@@ -6,6 +6,7 @@ use libc::*;
 use litemap::LiteMap;
 use nix::errno::Errno;
 use nix::sys::memfd::{MFdFlags, memfd_create};
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
 use std::mem::offset_of;
@@ -28,6 +29,8 @@ struct Segment {
     file: File,
     /// The real device and inode, by which its mappings are found.
     identity: (u64, u64),
+    /// True after `IPC_RMID`. Processes can still attach it until its last mapping is gone.
+    is_removed: bool,
 }
 
 impl Segment {
@@ -35,7 +38,7 @@ impl Segment {
         let file = File::from(memfd_create(FILE_NAME, MFdFlags::MFD_CLOEXEC)?);
         file.set_len(bytes as u64)?;
         let metadata = file.metadata()?;
-        Ok(Self { key, bytes, file, identity: (metadata.dev(), metadata.ino()) })
+        Ok(Self { key, bytes, file, identity: (metadata.dev(), metadata.ino()), is_removed: false })
     }
 }
 
@@ -43,6 +46,7 @@ pub(super) fn shmget(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let key = call.int(0);
     let size = call.word(1);
     let shmflg = call.int(2);
+    kernel.drop_removed_segments();
     let segments = &mut kernel.segments;
     if key != IPC_PRIVATE {
         match segments.by_id.iter().find(|(_, segment)| segment.key == key) {
@@ -57,6 +61,10 @@ pub(super) fn shmget(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     }
     if size == 0 || size as u64 > MEMORY_BYTES {
         return Err(Errno::EINVAL.into());
+    }
+    // The mappings of a removed segment stay when it is forgotten.
+    if segments.by_id.len() >= MAX_SEGMENTS {
+        segments.by_id.retain(|_, segment| !segment.is_removed);
     }
     if segments.by_id.len() >= MAX_SEGMENTS {
         return Err(Errno::ENOSPC.into());
@@ -73,6 +81,8 @@ pub(super) fn shmat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let shmid = call.int(0);
     let shmaddr = call.word(1);
     let shmflg = call.int(2);
+    kernel.drop_removed_segments();
+    kernel.forget_shared_mappings(call.process);
     let segment = kernel.segments.by_id.get(&shmid).ok_or(Errno::EINVAL)?;
     let is_writable = shmflg & SHM_RDONLY == 0;
     let access = if is_writable { PROT_READ | PROT_WRITE } else { PROT_READ };
@@ -104,17 +114,11 @@ pub(super) fn shmctl(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let shmid = call.int(0);
     let cmd = call.int(1);
     let buf = call.word(2);
+    kernel.drop_removed_segments();
     let segment = kernel.segments.by_id.get(&shmid).ok_or(Errno::EINVAL)?;
     match cmd {
         IPC_STAT => {
-            let mut attachments = 0_usize;
-            for process in kernel.processes.keys() {
-                attachments += kernel
-                    .mappings(*process)
-                    .iter()
-                    .filter(|it| it.file == segment.identity)
-                    .count();
-            }
+            let attachments = kernel.count_attachments(segment);
             let mut status = [0; size_of::<shmid_ds>()];
             let mut put = |offset: usize, bytes: &[u8]| {
                 status[offset..offset + bytes.len()].copy_from_slice(bytes)
@@ -128,10 +132,28 @@ pub(super) fn shmctl(kernel: &mut Kernel, call: &mut Call) -> Outcome {
             put(offset_of!(shmid_ds, shm_nattch), &attachments.to_ne_bytes());
             call.memory.write_bytes(buf, &status)?;
         }
-        // The mappings keep the memory.
-        IPC_RMID => drop(kernel.segments.by_id.remove(&shmid)),
+        IPC_RMID => {
+            let segment = kernel.segments.by_id.get_mut(&shmid).ok_or(Errno::EINVAL)?;
+            segment.key = IPC_PRIVATE;
+            segment.is_removed = true;
+        }
         IPC_SET | SHM_LOCK | SHM_UNLOCK => {}
         _ => return Err(Errno::EINVAL.into()),
     }
     Ok(0)
+}
+
+impl Kernel {
+    fn count_attachments(&self, segment: &Segment) -> usize {
+        let mappings = self.processes.keys().flat_map(|process| self.mappings(*process));
+        mappings.filter(|mapping| mapping.file == segment.identity).count()
+    }
+
+    fn drop_removed_segments(&mut self) {
+        if self.segments.by_id.values().any(|segment| segment.is_removed) {
+            let mappings = self.processes.keys().flat_map(|process| self.mappings(*process));
+            let mapped = BTreeSet::from_iter(mappings.map(|mapping| mapping.file));
+            self.segments.by_id.retain(|_, it| !it.is_removed || mapped.contains(&it.identity));
+        }
+    }
 }

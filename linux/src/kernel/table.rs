@@ -3,9 +3,11 @@
 //! The seccomp filter and the dispatch both come from this table. So to support another call, write its handler and add a row.
 
 use super::call::Handler;
-use super::{clocks, computer, files, io, shared_memory, tasks};
+use super::{clocks, computer, files, io, semaphores, shared_memory, tasks};
 use crate::tracer::Condition;
-use libc::{MADV_FREE, MAP_ANONYMOUS, MAP_HUGETLB, PROT_WRITE};
+use libc::{
+    MADV_FREE, MADV_REMOVE, MAP_ANONYMOUS, MAP_HUGETLB, MAP_NORESERVE, MAP_SHARED, PROT_WRITE,
+};
 use nix::errno::Errno::{self, EINVAL, ENOSYS, EOPNOTSUPP, EPERM};
 use seccompiler::SeccompCmpOp::{Le, MaskedEq, Ne};
 use syscalls::Sysno;
@@ -35,11 +37,13 @@ pub(super) fn treatment(number: Sysno) -> Treatment {
     match number {
         // ---- Memory ----
         // The calls that are passed on change only the process itself, in the same way in each run.
-        brk | munmap | mremap => PassedOn,
+        brk | munmap => PassedOn,
+        mremap => Simulated(files::mappings::mremap),
         // `MAP_HUGETLB` fails with `ENOMEM`, or with `EINVAL` for a file.
         mmap => PassedOnIf(IS_ANONYMOUS, &Partial(files::mappings::mmap)),
         mprotect => PassedOnIf(FORBIDS_WRITING, &Simulated(files::mappings::mprotect)),
-        madvise => PassedOnIf(IS_REPEATABLE_ADVICE, &Refused(EINVAL)),
+        // `MADV_FREE` fails with `EINVAL`.
+        madvise => PassedOnIf(IS_REPEATABLE_ADVICE, &Partial(files::mappings::madvise)),
         msync => Simulated(files::mappings::msync),
         shmget => Simulated(shared_memory::shmget),
         // Of the flags, only `SHM_RDONLY` has an effect.
@@ -55,6 +59,13 @@ pub(super) fn treatment(number: Sysno) -> Treatment {
         get_mempolicy | set_mempolicy | mbind | move_pages => Refused(ENOSYS),
         pkey_alloc | pkey_mprotect | mseal | map_shadow_stack => Refused(ENOSYS),
         userfaultfd | process_madvise => Refused(ENOSYS),
+
+        // ---- Semaphores and queues of messages ----
+        semget => Simulated(semaphores::semget),
+        semop | semtimedop => Simulated(semaphores::semtimedop),
+        // `GETNCNT` and `GETZCNT` end the run, and `IPC_SET` has no effect.
+        semctl => Partial(semaphores::semctl),
+        msgget | mq_open | mq_unlink => Refused(ENOSYS),
 
         // ---- Threads and processes ----
         fork => Simulated(tasks::creation::fork),
@@ -73,9 +84,9 @@ pub(super) fn treatment(number: Sysno) -> Treatment {
         // Only the name of a thread, the signal at the parent's end and the adoption of orphans have an effect.
         prctl => Partial(tasks::identity::prctl),
         getrlimit => Simulated(tasks::limits::getrlimit),
-        // Only `RLIMIT_NOFILE` has an effect.
+        // Only `RLIMIT_NOFILE`, `RLIMIT_FSIZE` and `RLIMIT_STACK` have an effect.
         setrlimit => Partial(tasks::limits::setrlimit),
-        // Only `RLIMIT_NOFILE` has an effect.
+        // Only `RLIMIT_NOFILE`, `RLIMIT_FSIZE` and `RLIMIT_STACK` have an effect.
         prlimit64 => Partial(tasks::limits::prlimit64),
         getpid => Simulated(tasks::identity::getpid),
         gettid => Simulated(tasks::identity::gettid),
@@ -92,7 +103,7 @@ pub(super) fn treatment(number: Sysno) -> Treatment {
         // ---- Futexes ----
         set_tid_address => Simulated(tasks::futexes::set_tid_address),
         set_robust_list => Simulated(tasks::futexes::set_robust_list),
-        // `FUTEX_WAKE_OP` ends the run. The operations with priority inheritance fail with `ENOSYS`.
+        // The operations that move waiters to a lock with priority inheritance fail with `ENOSYS`.
         futex => Partial(tasks::futexes::futex),
         get_robust_list | futex_waitv | futex_wait | futex_wake => Refused(ENOSYS),
 
@@ -103,7 +114,9 @@ pub(super) fn treatment(number: Sysno) -> Treatment {
         sched_getparam => Simulated(computer::sched_getparam),
         getpriority => Simulated(computer::getpriority),
         getcpu => Simulated(computer::getcpu),
-        sched_setaffinity | sched_setparam | setpriority => Ignored,
+        // The value is only stored.
+        setpriority => Partial(computer::setpriority),
+        sched_setaffinity | sched_setparam => Ignored,
         // For the queries in these three rows, 0 is the answer: the default policy and the default priority.
         sched_getscheduler | sched_setscheduler => Ignored,
         sched_get_priority_min | sched_get_priority_max => Ignored,
@@ -166,10 +179,11 @@ pub(super) fn treatment(number: Sysno) -> Treatment {
         timer_getoverrun => Partial(tasks::timers::timer_getoverrun),
         timerfd_create => Simulated(io::timerfd::timerfd_create),
         timerfd_gettime => Simulated(io::timerfd::timerfd_gettime),
-        // `TFD_TIMER_CANCEL_ON_SET` fails with `EINVAL`.
+        // With `TFD_TIMER_CANCEL_ON_SET`, a timer notices a step of the clock up to a second late.
         timerfd_settime => Partial(io::timerfd::timerfd_settime),
         clock_settime | settimeofday => Refused(EPERM),
-        adjtimex | clock_adjtime => Refused(ENOSYS),
+        // The figures are made up.
+        adjtimex | clock_adjtime => Partial(clocks::adjtimex),
 
         // ---- The computer ----
         uname => Simulated(computer::uname),
@@ -204,7 +218,14 @@ pub(super) fn treatment(number: Sysno) -> Treatment {
         copy_file_range => Simulated(io::copies::copy_file_range),
         // Linux also returns `EINVAL` for objects that cannot splice. Go and Rust then use `read` and `write`.
         splice | tee | vmsplice => Refused(EINVAL),
-        io_uring_setup | io_setup => Refused(ENOSYS),
+        io_uring_setup => Refused(ENOSYS),
+        io_setup => Simulated(io::asynchronous::io_setup),
+        io_destroy => Simulated(io::asynchronous::io_destroy),
+        // Requests can read, write and sync files. Others fail with `EINVAL`.
+        io_submit => Partial(io::asynchronous::io_submit),
+        io_getevents | io_pgetevents => Simulated(io::asynchronous::io_getevents),
+        // Linux cannot cancel requests for files either.
+        io_cancel => Refused(EINVAL),
 
         // ---- Waiting for descriptors ----
         poll => Simulated(io::poll::poll),
@@ -217,8 +238,11 @@ pub(super) fn treatment(number: Sysno) -> Treatment {
         epoll_wait => Simulated(io::epoll::epoll_wait),
         epoll_pwait => Simulated(io::epoll::epoll_pwait),
         epoll_pwait2 => Simulated(io::epoll::epoll_pwait2),
-        // Programs that watch files do without, or read them again from time to time.
-        inotify_init | inotify_init1 | inotify_add_watch | inotify_rm_watch => Refused(ENOSYS),
+        inotify_init => Simulated(files::inotify::inotify_init),
+        inotify_init1 => Simulated(files::inotify::inotify_init1),
+        // A file with several names has its events only in the folder of the oldest one.
+        inotify_add_watch => Partial(files::inotify::inotify_add_watch),
+        inotify_rm_watch => Simulated(files::inotify::inotify_rm_watch),
 
         // ---- Sockets ----
         socketpair => Simulated(io::sockets::socketpair),
@@ -236,7 +260,7 @@ pub(super) fn treatment(number: Sysno) -> Treatment {
         setsockopt => Partial(io::options::setsockopt),
         // An unknown option fails with `ENOPROTOOPT`. `TCP_INFO` has no measurements.
         getsockopt => Partial(io::options::getsockopt),
-        // `MSG_OOB` with TCP or UDP and `MSG_MORE` with UDP end the run. `MSG_FASTOPEN` fails with `EOPNOTSUPP`.
+        // `MSG_OOB` with TCP or UDP ends the run. `MSG_FASTOPEN` fails with `EOPNOTSUPP`.
         sendto => Partial(io::messages::sendto),
         // `sendmsg` has the limits of `sendto`, and an unknown control message with UDP ends the run.
         sendmsg => Partial(io::messages::sendmsg),
@@ -269,7 +293,7 @@ pub(super) fn treatment(number: Sysno) -> Treatment {
         syncfs => Simulated(files::syncs::syncfs),
         // `sync_file_range` makes nothing durable.
         sync_file_range => Partial(files::syncs::sync_file_range),
-        // `SEEK_DATA` and `SEEK_HOLE` report the whole file as data.
+        // A punched hole counts as data.
         lseek => Partial(files::transfers::lseek),
         // `fallocate` reserves space, punches holes and zeroes ranges. Other modes fail with `EOPNOTSUPP`.
         fallocate => Partial(files::transfers::fallocate),
@@ -294,7 +318,7 @@ pub(super) fn treatment(number: Sysno) -> Treatment {
         renameat => Simulated(files::names::renameat),
         // `RENAME_EXCHANGE` and `RENAME_WHITEOUT` fail with `EINVAL`.
         renameat2 => Partial(files::names::renameat2),
-        getdents64 => Simulated(files::folders::getdents64),
+        getdents | getdents64 => Simulated(files::folders::getdents64),
         getcwd => Simulated(files::folders::getcwd),
         chdir => Simulated(files::folders::chdir),
         fchdir => Simulated(files::folders::fchdir),
@@ -326,20 +350,23 @@ pub(super) fn treatment(number: Sysno) -> Treatment {
         utimes => Simulated(files::attributes::utimes),
         futimesat => Simulated(files::attributes::futimesat),
         utimensat => Simulated(files::attributes::utimensat),
-        // These three rows only look for the file, and then fail with `EOPNOTSUPP`.
-        getxattr | setxattr | listxattr | removexattr => Partial(files::attributes::xattr),
-        lgetxattr | lsetxattr | llistxattr | lremovexattr => Partial(files::attributes::lxattr),
-        fgetxattr | fsetxattr | flistxattr | fremovexattr => Partial(files::attributes::fxattr),
+        getxattr | lgetxattr | fgetxattr => Simulated(files::extended_attributes::getxattr),
+        listxattr | llistxattr | flistxattr => Simulated(files::extended_attributes::listxattr),
+        // Access control lists fail with `EOPNOTSUPP`.
+        setxattr | lsetxattr | fsetxattr => Partial(files::extended_attributes::setxattr),
+        removexattr | lremovexattr | fremovexattr => {
+            Simulated(files::extended_attributes::removexattr)
+        }
         cachestat | statmount => Refused(ENOSYS),
 
         _ => Unsupported,
     }
 }
 
-/// The `flags` of `mmap` ask for ordinary pages without a file.
+/// The `flags` of `mmap` ask for ordinary private pages without a file.
 const IS_ANONYMOUS: &[Condition] = &[Condition {
     argument: 3,
-    relation: MaskedEq((MAP_ANONYMOUS | MAP_HUGETLB) as u64),
+    relation: MaskedEq((MAP_ANONYMOUS | MAP_HUGETLB | MAP_NORESERVE | MAP_SHARED) as u64),
     value: MAP_ANONYMOUS as u64,
 }];
 
@@ -348,10 +375,11 @@ const FORBIDS_WRITING: &[Condition] =
     &[Condition { argument: 2, relation: MaskedEq(PROT_WRITE as u64), value: 0 }];
 
 /// The `advice` of `madvise` has the same effect in each run. After `MADV_FREE`, the real need for memory would decide what a
-/// page holds. Allocators can do without it.
+/// page holds. Allocators can do without it. `MADV_REMOVE` changes a mapped file.
 const IS_REPEATABLE_ADVICE: &[Condition] = &[
     Condition { argument: 2, relation: Le, value: MADV_COLLAPSE },
     Condition { argument: 2, relation: Ne, value: MADV_FREE as u64 },
+    Condition { argument: 2, relation: Ne, value: MADV_REMOVE as u64 },
 ];
 /// The last advice that concerns only the process itself.
 const MADV_COLLAPSE: u64 = 25;
@@ -376,7 +404,7 @@ mod tests {
                 _ => {}
             }
         }
-        assert_eq!(always, ["munmap", "brk", "mremap", "sigaltstack"]);
+        assert_eq!(always, ["munmap", "brk", "sigaltstack"]);
         assert_eq!(sometimes, ["mmap", "mprotect", "madvise", "arch_prctl"]);
     }
 }

@@ -21,7 +21,11 @@ const MIN_LATENESS: Span = Span::micros(1);
 const MAX_LATENESS: Span = Span::micros(50);
 /// A smaller change between the two clocks is an error of rounding.
 const MIN_WALL_STEP_NANOS: u64 = 1000;
+/// A smaller change between the two clocks may come from their rates, and does not count as a setting of the wall clock.
+const MIN_SETTING_NANOS: u64 = 10_000_000;
 const NANOS_PER_SECOND: u64 = 1_000_000_000;
+/// Programs write "never" as a huge number. This one is 146 years, and sums of it do not overflow.
+const MAX_NANOS: u64 = 1 << 62;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Alarm {
@@ -37,7 +41,9 @@ pub(super) struct Time {
     limit: LocalTime,
     /// The wall clock less the monotonic one, in nanoseconds.
     wall_lead: i64,
-    /// The time that calls have taken. It is the processor time of each process and thread.
+    /// The number of times that the wall clock was set.
+    pub(super) wall_step_count: u64,
+    /// The time that calls have taken. It is the processor time of each process.
     busy: Span,
     alarms: BTreeMap<Alarm, LocalTime>,
     agenda: BTreeSet<(LocalTime, Alarm)>,
@@ -51,6 +57,7 @@ impl Time {
             now: now.after(Span::nanos(seed % MAX_LEAD.as_nanos())),
             limit: now,
             wall_lead: 0,
+            wall_step_count: 0,
             busy: Span::ZERO,
             alarms: BTreeMap::new(),
             agenda: BTreeSet::new(),
@@ -87,7 +94,9 @@ impl Kernel {
         self.time.now = self.time.now.max(now);
         self.time.limit = now.after(MAX_LEAD);
         let wall_lead = wall.0.wrapping_sub_unsigned(now.0);
-        if wall_lead.abs_diff(self.time.wall_lead) >= MIN_WALL_STEP_NANOS {
+        let step_nanos = wall_lead.abs_diff(self.time.wall_lead);
+        if step_nanos >= MIN_WALL_STEP_NANOS {
+            self.time.wall_step_count += u64::from(step_nanos >= MIN_SETTING_NANOS);
             self.time.wall_lead = wall_lead;
             self.wake(Channel::WallClock);
         }
@@ -196,9 +205,20 @@ pub(super) fn read_timeval(memory: Memory, address: usize) -> Outcome<Option<Spa
     read_time(memory, address, 1000)
 }
 
+/// Like [`read_timeval`]. `select` also takes a million microseconds or more.
+pub(super) fn read_timeval_of_select(memory: Memory, address: usize) -> Outcome<Option<Span>> {
+    if address == 0 {
+        return Ok(None);
+    }
+    let [seconds, micros]: [i64; 2] = memory.read(address)?;
+    let total = seconds.saturating_mul(1_000_000).saturating_add(micros);
+    if seconds < 0 || micros < 0 {
+        return Err(Errno::EINVAL.into());
+    }
+    Ok(Some(Span::nanos(total.unsigned_abs().saturating_mul(1000).min(MAX_NANOS))))
+}
+
 fn read_time(memory: Memory, address: usize, nanos_per_unit: u64) -> Outcome<Option<Span>> {
-    /// Programs write "never" as a huge number. This one is 146 years, and sums of it do not overflow.
-    const MAX_NANOS: u64 = 1 << 62;
     if address == 0 {
         return Ok(None);
     }

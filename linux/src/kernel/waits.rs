@@ -38,6 +38,17 @@ impl Kernel {
         waiting
     }
 
+    /// Names a thread and its innermost functions, for an error.
+    pub(super) fn place_of_thread(&self, id: Tid) -> String {
+        let thread = self.thread(id);
+        let stack = Binaries::new(self.mappings(thread.process)).stack_of(&thread.tracee);
+        let innermost = stack.iter().map(|frame| &frame.function).find(|name| !name.is_empty());
+        match frames_of_user(&stack).first().or(innermost) {
+            Some(function) => format!("{}, in `{}`", name_of(thread), function.trim_matches('`')),
+            None => format!("{}, in code without symbols", name_of(thread)),
+        }
+    }
+
     /// Returns `None` for a sleep.
     fn awaited_by(&self, call: &Call, thread: &Thread, stack: &[Frame]) -> Option<Awaited> {
         let task = |words: &str| Awaited::Task(words.to_owned());
@@ -93,6 +104,5 @@ impl Kernel {
 }
 
 fn name_of(thread: &Thread) -> String {
-    let name = thread.name.split(|byte| *byte == 0).next().unwrap_or_default();
-    format!("the thread `{}`", name.escape_ascii())
+    format!("the thread `{}`", thread.name_as_text().escape_debug())
 }

@@ -15,9 +15,12 @@ pub(super) const CALLS: &str = "calls.txt";
 /// Each copy takes as much space as the files of its node.
 const MAX_SAVED_POWER_FAILURES: usize = 4;
 
+pub(super) fn are_calls_wanted() -> bool {
+    std::env::var_os("INTERREGNUM_CALLS").is_some_and(|value| !value.is_empty() && value != "0")
+}
+
 pub(super) struct Evidence {
     folder: PathBuf,
-    pub(super) lists_calls: bool,
     /// True once a machine that is dropped holds the last state of its node's files.
     pub(super) is_run_over: bool,
     lists: BTreeMap<PathBuf, BufWriter<File>>,
@@ -29,10 +32,8 @@ pub(super) struct Evidence {
 
 impl Evidence {
     pub(super) fn new(folder: &Path) -> Self {
-        let calls = std::env::var_os("INTERREGNUM_CALLS").unwrap_or_default();
         Self {
             folder: folder.to_owned(),
-            lists_calls: !calls.is_empty() && calls != "0",
             is_run_over: false,
             lists: BTreeMap::new(),
             after_power_failures: BTreeMap::new(),

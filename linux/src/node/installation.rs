@@ -100,7 +100,7 @@ impl Installation {
         let program = &self.0[0].program;
         let first_files = program.files.keys().map(|path| (path.clone(), Vec::new())).collect();
         let mounts = Vec::from_iter(program.mounts.clone());
-        let layout = Layout { first_files, mounts, level: program.level };
+        let layout = Layout { first_files, mounts, level: program.level, listing_seed: 0 };
         layout.check().map_err(|reason| format!("the node of this program {reason}"))?;
         Ok(self)
     }
@@ -187,6 +187,7 @@ impl Version {
             first_files,
             mounts: Vec::from_iter(self.program.mounts.clone()),
             level: self.program.level,
+            listing_seed: 0,
         })
     }
 }

@@ -2,17 +2,19 @@
 
 use super::assertions::{Assertions, BUG_VARIABLE};
 use super::client::{Admission, Answer, Client};
-use super::evidence::CALLS;
-use super::facts::{Action, Bytes, Fact, FileRecord, FileTicket, Wake, report, unwrap_disk};
+use super::evidence::{CALLS, are_calls_wanted};
+use super::facts::{
+    Action, Bytes, Fact, FileRecord, FileTicket, MAX_SHOWN_CHARS, Wake, report, unwrap_disk,
+};
 use super::file_activities::activities_of;
 use super::installation::{Config, Version};
-use super::lines::{Line, OpenLine};
+use super::lines::{Line, OpenLine, escaped};
 use super::recovery::STEADY_TIME;
 use super::run::{Exit, with_history, with_run};
-use super::supervisor::log;
+use super::supervisor::{add_to_list, log};
 use crate::kernel::files::{DiskChange, Files, within_home};
 use crate::kernel::{Ending, Kernel, Output, signal_name};
-use crate::{Computers, Hosts, Message, earlier};
+use crate::{Computers, Hosts, Message, PrintedRun, earlier};
 use interregnum_core::*;
 use interregnum_sim::run::panics::refuse_run;
 use interregnum_workloads::{Reply, Request};
@@ -21,7 +23,7 @@ use std::fmt::{self, Debug};
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
-/// The time within which each program must be ready, from the start of a run and from the end of its faults.
+/// The default of the time within which each program must be ready, from the start of a run and from the end of its faults.
 pub(super) const MAX_START_TIME: Span = Span::secs(60);
 /// The time from `SIGTERM` to `SIGKILL`, as with `docker stop`.
 const GRACE: Span = Span::secs(10);
@@ -34,6 +36,10 @@ const MIN_DOWN_TIME: Span = Span::millis(1);
 const OBEDIENT_STATUSES: [u8; 3] = [0, 1, 143];
 /// A program that ends within this time, and has no line that shows it ready, may never have started to work.
 const USUAL_START_TIME: Span = Span::secs(3);
+
+/// The starts of the lines with which sanitizers end a report. They fail a run even if the program goes on or may exit.
+const SANITIZER_SUMMARIES: [&str; 3] =
+    ["SUMMARY: AddressSanitizer: ", "SUMMARY: ThreadSanitizer: ", "SUMMARY: MemorySanitizer: "];
 
 /// One life of a node that runs a real [`Program`](super::Program).
 pub struct Process {
@@ -170,6 +176,9 @@ impl Machine for Process {
         self.elapsed = preview.elapsed;
         self.kernel.set_time(cx.now(), cx.wall());
         self.kernel.net.foresee_faults(&preview);
+        if with_history(self.node(), |history| std::mem::take(&mut history.has_resumed)) {
+            self.kernel.end_pause();
+        }
         match input {
             Input::Message { from, message: Message::Ip(packet) } => {
                 let is_lost = self.kernel.net.resets_connection(from.node, &packet, cx);
@@ -219,8 +228,9 @@ fn start_kernel(
     }
     launch.follows_threads = preview.follows_tasks;
     with_run(|run| {
-        run.begin_life(node, &host, life, &mut layout);
-        launch.lists_calls = run.evidence.as_ref().is_some_and(|evidence| evidence.lists_calls);
+        run.begin_life(node, &host, life, seed, &mut layout);
+        let has_reader = run.evidence.is_some() || PrintedRun::is_in_this_thread();
+        launch.lists_calls = has_reader && are_calls_wanted();
     });
     log(
         node,
@@ -246,6 +256,10 @@ impl Process {
     pub(super) fn assumed_start_time(&self) -> Span {
         let program = &self.version.program;
         if program.ready.is_some() { Span::ZERO } else { program.assumed_start_time }
+    }
+
+    pub(super) fn max_start_time(&self) -> Span {
+        self.version.program.max_start_time
     }
 
     pub(super) const fn has_accepted(&self) -> bool {
@@ -311,13 +325,15 @@ impl Process {
         if self.is_ready || !with_history(self.node(), |history| history.is_awaited) {
             return None;
         }
-        if self.elapsed < MAX_START_TIME {
-            return Some(MAX_START_TIME - self.elapsed);
+        let limit = self.max_start_time();
+        if self.elapsed < limit {
+            return Some(limit - self.elapsed);
         }
         let pattern = self.version.program.ready.as_ref()?;
+        let shortfalls = self.kernel.shortfalls.describe_latest();
         let what = format!(
-            "is not ready after {MAX_START_TIME}, because no line has `{pattern}` (its output is no \
-             terminal, so lines may wait in a buffer; `python3 -u` or `stdbuf -oL` prevents that)"
+            "is not ready after {limit}, because no line has `{pattern}` (if it needs longer, raise `ready_within`; if the line \
+             waits in a buffer, use `python3 -u` or `stdbuf -oL`){shortfalls}"
         );
         self.fail(what, cx);
         None
@@ -383,11 +399,7 @@ impl Process {
                 report(Action::Notable(what), cx);
             }
             Output::Note(text) => cx.note(format_args!("{text}")),
-            Output::Call(text) => with_run(|run| {
-                if let Some(evidence) = &mut run.evidence {
-                    evidence.append(&self.host, CALLS, self.elapsed, &text);
-                }
-            }),
+            Output::Call(text) => add_to_list(CALLS, self.node(), self.elapsed, &text),
             Output::Ended(ending) => {
                 self.close_line(cx);
                 self.on_end(ending, cx);
@@ -422,7 +434,14 @@ impl Process {
         }
         self.lines.push(line.clone());
         with_history(self.node(), |history| history.unseen_lines.push_back(line.clone()));
+        let is_summary = SANITIZER_SUMMARIES.iter().any(|start| line.text().starts_with(start));
+        let finding =
+            is_summary.then(|| escaped(&line.text().replacen("SUMMARY: ", "", 1), MAX_SHOWN_CHARS));
         report(Action::Printed(line), cx);
+        if let Some(finding) = finding {
+            self.phase = Phase::Over;
+            report(Action::Failed(format!("gets a report from {finding}")), cx);
+        }
     }
 
     fn become_ready(&mut self) {
@@ -456,7 +475,7 @@ impl Process {
             with_run(|run| run.exit_count += 1);
         }
         if !has_obeyed && !has_finished && !self.may_stop() {
-            return self.fail(what, cx);
+            return self.fail(what + &self.kernel.shortfalls.describe_recent(), cx);
         }
         report(Action::Notable(what), cx);
         self.roles.clear();

@@ -20,6 +20,7 @@ mod evidence;
 mod facts;
 mod file_activities;
 mod installation;
+mod last_lines;
 mod lines;
 mod location;
 mod machine;

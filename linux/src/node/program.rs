@@ -1,5 +1,6 @@
 //! The description of a program.
 
+use super::machine::MAX_START_TIME;
 use super::template::Template;
 use crate::kernel::files::HOME;
 use interregnum_core::Span;
@@ -55,6 +56,8 @@ pub struct Program {
     pub(super) ready: Option<Regex>,
     /// Without a pattern, the node counts as ready after this time.
     pub(super) assumed_start_time: Span,
+    /// The time within which it must print the line of `ready`.
+    pub(super) max_start_time: Span,
     pub(super) is_client: bool,
     pub(super) roles: Vec<Role>,
     pub(super) is_restarted: bool,
@@ -112,6 +115,7 @@ impl Program {
             level: Level::Linux,
             ready: None,
             assumed_start_time: Span::ZERO,
+            max_start_time: MAX_START_TIME,
             is_client: false,
             roles: Vec::new(),
             is_restarted: false,
@@ -241,7 +245,8 @@ impl Program {
     }
 
     /// Says that a node is ready when it prints a line in which this regular expression is found. Clients begin when all nodes
-    /// have been ready, and the times of all faults count from then. A node that is not ready after 60 s fails the run.
+    /// have been ready, and the times of all faults count from then. A node that is not ready [in time](Self::ready_within) fails
+    /// the run.
     ///
     /// Choose a line that each start prints, because a healed node must be ready again after the faults.
     ///
@@ -262,6 +267,11 @@ impl Program {
     #[track_caller]
     pub fn ready_when_prints(self, pattern: &str) -> Self {
         Self { ready: Some(compile(pattern)), ..self }
+    }
+
+    /// Sets the time within which the program must print the line of [`Self::ready_when_prints`]. The default is 60 s.
+    pub fn ready_within(self, time: Span) -> Self {
+        Self { max_start_time: time, ..self }
     }
 
     /// Says that a program without [`Self::ready_when_prints`] is ready this long after each of its starts. The default is

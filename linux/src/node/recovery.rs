@@ -48,6 +48,7 @@ struct Awaited {
     /// True if it has got a packet during this wait.
     is_called: bool,
     assumed_start_time: Span,
+    max_start_time: Span,
 }
 
 #[derive(Clone, Copy)]
@@ -96,7 +97,8 @@ impl Awaited {
                 exit.ending
             ),
             _ => format!(
-                "is not ready within {waited} after the faults: it does not print the line of `ready_when_prints` after its restart"
+                "is not ready within {waited} after the faults: it does not print the line of `ready_when_prints` after its restart, \
+                 so it may hang"
             ),
         }
     }
@@ -170,6 +172,7 @@ impl Recovery {
         } else if let Some(server) = self.awaited.get_mut(&node) {
             server.has_accepted = process.has_accepted();
             server.assumed_start_time = process.assumed_start_time();
+            server.max_start_time = process.max_start_time();
             if process.is_ready() {
                 server.ready_since.get_or_insert(self.now);
             }
@@ -213,7 +216,8 @@ impl Recovery {
 
     pub(super) fn needs_overtime(&self, now: TrueTime) -> bool {
         self.awaited.iter().any(|(node, server)| {
-            let limit = MAX_START_TIME + server.assumed_start_time + STEADY_TIME;
+            let limit =
+                MAX_START_TIME.max(server.max_start_time) + server.assumed_start_time + STEADY_TIME;
             let has_time = now.since(server.since) < limit;
             has_time && !server.is_steady(now) && !self.is_given_up(*node, now)
         })

@@ -1,15 +1,15 @@
 //! What the run in the present thread knows about each program. It outlasts crashes and power failures.
 
 use super::evidence::Evidence;
-use super::facts::MAX_SHOWN_CHARS;
-use super::lines::{Line, escaped, timestamp};
+use super::last_lines::LastLines;
+use super::lines::Line;
 use crate::kernel::Ending;
 use crate::kernel::files::Layout;
 use crate::tracer::Usage;
 use interregnum_core::{Life, NodeId, NodeSet, Span};
 use interregnum_sim::check::Failure;
 use interregnum_sim::check::common::PROGRAMS_RUN;
-use interregnum_sim::run::stored_text::{QuotedLine, Statement};
+use interregnum_sim::run::stored_text::Statement;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
@@ -17,8 +17,6 @@ use std::path::Path;
 /// The most output of one node in a run.
 const MAX_MEBIBYTES: usize = 32;
 const MAX_LINES: usize = 250_000;
-/// The number of lines in the message of a failure.
-const SHOWN_LINES: usize = 12;
 
 thread_local! {
     /// Each run has a thread of its own.
@@ -54,6 +52,8 @@ pub(super) struct History {
     /// True if a client has sent a packet or answered a request. An earlier exit cannot be the effect of a fault on its servers.
     pub(super) has_worked_as_client: bool,
     pub(super) latest_exit: Option<Exit>,
+    /// True from the end of a pause to the next step of the node.
+    pub(super) has_resumed: bool,
     /// The number and the layout of the latest life.
     pub(super) latest_life: (Life, Layout),
     /// The bytes of a line without an end, and the time of the latest ones.
@@ -63,7 +63,7 @@ pub(super) struct History {
     pub(super) unseen_lines: VecDeque<Line>,
     printed_bytes: usize,
     line_count: usize,
-    last_lines: VecDeque<Line>,
+    last_lines: LastLines,
 }
 
 pub(super) fn with_run<T>(work: impl FnOnce(&mut Run) -> T) -> T {
@@ -83,23 +83,33 @@ pub(super) fn failure_of(node: NodeId, what: &str) -> Failure {
 }
 
 impl Run {
-    /// Also adds the first files of earlier lives to `layout`. The disk has only the changes of those files.
-    pub(super) fn begin_life(&mut self, node: NodeId, host: &str, life: Life, layout: &mut Layout) {
+    /// Also adds the first files of earlier lives to `layout`. The disk has only the changes of those files. The
+    /// seed of the first life decides the order of names in folders.
+    pub(super) fn begin_life(
+        &mut self,
+        node: NodeId,
+        host: &str,
+        life: Life,
+        seed: u64,
+        layout: &mut Layout,
+    ) {
         let history = self.nodes.entry(node).or_insert_with(|| History {
             host: host.to_owned(),
             is_awaited: true,
             has_worked_as_client: false,
             latest_exit: None,
-            latest_life: (life, Layout::default()),
+            has_resumed: false,
+            latest_life: (life, Layout { listing_seed: seed, ..Layout::default() }),
             unfinished_line: None,
             unseen_lines: VecDeque::new(),
             printed_bytes: 0,
             line_count: 0,
-            last_lines: VecDeque::new(),
+            last_lines: LastLines::default(),
         });
         let mut inherited = std::mem::take(&mut history.latest_life.1.first_files);
         inherited.retain(|(path, _)| !is_replaced(Path::new(path), layout));
         layout.first_files.extend(inherited);
+        layout.listing_seed = history.latest_life.1.listing_seed;
         history.latest_life = (life, layout.clone());
     }
 }
@@ -128,19 +138,12 @@ impl History {
     pub(super) fn remember(&mut self, line: Line) {
         self.unfinished_line = None;
         self.unseen_lines.pop_front();
-        if self.last_lines.len() == SHOWN_LINES {
-            self.last_lines.pop_front();
-        }
-        self.last_lines.push_back(line);
+        self.last_lines.add(line);
     }
 
     /// Returns a sentence about the node, followed by its last lines.
     pub(super) fn describe(&self, node: NodeId, action: &str) -> String {
-        let mut lines = Vec::new();
-        for line in &self.last_lines {
-            let shown = escaped(line.text(), MAX_SHOWN_CHARS);
-            lines.push(QuotedLine::new(timestamp(line.at), node, shown));
-        }
+        let lines = self.last_lines.quoted();
         Statement::Program { node, host: &self.host, action }.with_last_lines(&lines)
     }
 }

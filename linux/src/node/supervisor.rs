@@ -84,7 +84,14 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
                 log(if why == CrashCause::Power { "--- loses power" } else { "--- crashes" });
             }
             Event::Paused { .. } => log("--- is paused"),
-            Event::Resumed { .. } => log("--- resumes"),
+            Event::Resumed { .. } => {
+                log("--- resumes");
+                with_run(|run| {
+                    if let Some(history) = run.nodes.get_mut(&node) {
+                        history.has_resumed = true;
+                    }
+                });
+            }
             Event::Fact { fact, .. } => {
                 let Some(Fact(action)) = M::as_fact(fact) else { return };
                 self.counts.exercised(now);
@@ -177,12 +184,16 @@ pub(super) fn log_unfinished_line(node: NodeId) {
     }
 }
 
-/// Passes a line on to its readers, if the node runs a program.
 pub(super) fn log(node: NodeId, at: Span, text: &str) {
+    add_to_list(LOG, node, at, text);
+}
+
+/// Passes a line of the log or of the list of calls on to its readers, if the node runs a program.
+pub(super) fn add_to_list(list: &str, node: NodeId, at: Span, text: &str) {
     with_run(|run| {
         let Some(history) = run.nodes.get(&node) else { return };
         if let Some(evidence) = &mut run.evidence {
-            evidence.append(&history.host, LOG, at, text);
+            evidence.append(&history.host, list, at, text);
         }
         if PrintedRun::is_in_this_thread() {
             eprintln!(

@@ -14,13 +14,16 @@ use std::os::fd::AsFd;
 use syscalls::Sysno;
 
 pub(crate) const STACK_BYTES: u64 = 8 << 20;
-/// The private memory that a process can write to. It includes the whole stack of each thread.
+/// The private memory that a process can write to. It includes the whole stack of each thread, but no large mapping with
+/// `MAP_NORESERVE`.
 const MAX_DATA_BYTES: u64 = 16 << 30;
 const ARCH_SET_CPUID: usize = 0x1012;
 
 /// A program, and what it finds on its stack.
 pub(crate) struct Image<'a> {
     pub(crate) file: &'a File,
+    /// The path by which it was started.
+    pub(crate) path: &'a CString,
     pub(crate) arguments: &'a [CString],
     pub(crate) environment: &'a [CString],
     pub(crate) random_bytes: &'a [u8],
@@ -125,24 +128,37 @@ impl Tracee {
         self.require(Sysno::seccomp, &[mode, 0, SCRATCH_ADDRESS]).map(drop)
     }
 
-    /// Replaces the facts that Linux has put after the arguments and the environment.
-    fn rewrite_auxiliary_vector(&self, image: &Image<'_>) -> Result<(), Errno> {
+    /// Replaces the facts that Linux has put after the arguments and the environment. All of that moves down the stack, to make
+    /// room for the path of the program.
+    fn rewrite_auxiliary_vector(&mut self, image: &Image<'_>) -> Result<(), Errno> {
         let memory = self.memory();
-        let stack = word(self.registers.rsp);
-        let argument_count: usize = memory.read(stack)?;
-        let mut address = stack + 8 * (1 + argument_count + 1 + image.environment.len() + 1);
+        let old_stack = word(self.registers.rsp);
+        let argument_count: usize = memory.read(old_stack)?;
+        let path = image.path.as_bytes_with_nul();
+        // The stack stays aligned.
+        let stack = old_stack - path.len().next_multiple_of(16);
+        let mut words: Vec<u64> =
+            memory.read_array(old_stack, 1 + argument_count + 1 + image.environment.len() + 1)?;
+        let mut path_index = None;
         loop {
-            let [kind, value]: [u64; 2] = memory.read(address)?;
+            let [kind, mut value]: [u64; 2] = memory.read(old_stack + 8 * words.len())?;
             match kind {
-                AT_NULL => return Ok(()),
                 AT_RANDOM => memory.write_bytes(word(value), image.random_bytes)?,
-                AT_SYSINFO_EHDR => memory.write(address + 8, &vdso::ADDRESS)?,
-                AT_UID | AT_EUID | AT_GID | AT_EGID => {
-                    memory.write(address + 8, &u64::from(image.user))?
-                }
+                AT_SYSINFO_EHDR => value = vdso::ADDRESS as u64,
+                AT_UID | AT_EUID | AT_GID | AT_EGID => value = image.user.into(),
+                AT_EXECFN => path_index = Some(words.len() + 1),
                 _ => {}
             }
-            address += 16;
+            words.extend([kind, value]);
+            if kind == AT_NULL {
+                break;
+            }
         }
+        if let Some(index) = path_index {
+            words[index] = (stack + 8 * words.len()) as u64;
+        }
+        self.registers.rsp = stack as u64;
+        self.has_changed = true;
+        memory.write_bytes(stack, &[bytemuck::cast_slice(&words), path].concat())
     }
 }

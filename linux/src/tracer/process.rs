@@ -13,6 +13,9 @@ use syscalls::Sysno;
 /// A thread that makes no calls stops this often in each second of processor time.
 pub(crate) const TICKS_PER_SECOND: u64 = 100;
 
+/// The vDSO lies a little further below the top of the stack.
+const MAX_STACK_BYTES: u64 = 120 << 20;
+
 /// Dropping it kills the process, and waits for its end.
 pub(crate) struct TracedProcess {
     id: Pid,
@@ -68,6 +71,23 @@ impl TracedProcess {
             self.further_threads.remove(&tracee.thread);
         }
         Ok(())
+    }
+
+    /// Raises the limit on its private memory. That fails only below a hard limit of the real computer.
+    pub(crate) fn allow_more_data(&self, bytes: u64) {
+        _ = raw::change_limit(self.id, RLIMIT_DATA, |limit| limit.saturating_add(bytes));
+    }
+
+    /// Lets the stack of the first thread grow to this size, as far as the addresses below it are free.
+    pub(crate) fn allow_stack(&self, bytes: u64) {
+        _ = raw::change_limit(self.id, RLIMIT_STACK, |_| bytes.min(MAX_STACK_BYTES));
+    }
+
+    /// Returns true if a mapping of a file still has exactly its addresses. This is faster than to read all mappings.
+    pub(crate) fn still_has(&self, mapping: &Mapping) -> bool {
+        let Range { start, end } = mapping.addresses;
+        let target = std::fs::read_link(format!("/proc/{}/map_files/{start:x}-{end:x}", self.id));
+        target.is_ok_and(|target| target.as_os_str() == mapping.name.as_str())
     }
 
     /// Returns no mappings if the process has been killed from outside.
@@ -136,6 +156,7 @@ impl Tracee {
 }
 
 /// A line of `/proc/PID/maps`.
+#[derive(Clone)]
 pub(crate) struct Mapping {
     pub(crate) addresses: Range<usize>,
     /// For example `rw-s`.

@@ -52,6 +52,21 @@ pub(super) fn kill_child(child: Pid) {
     }
 }
 
+/// Replaces the soft limit of a resource by a function of it. The process 0 is the caller. It allocates nothing.
+pub(super) fn change_limit(
+    process: Pid,
+    resource: c_uint,
+    change: impl FnOnce(u64) -> u64,
+) -> Result<(), Errno> {
+    let mut limits = [0_u64; 2];
+    // SAFETY: The first call writes one `rlimit`, which has the layout of two words, and the second one reads it.
+    unsafe {
+        syscall!(Sysno::prlimit64, process.as_raw(), resource, 0, &raw mut limits)?;
+        limits[0] = change(limits[0]);
+        syscall!(Sysno::prlimit64, process.as_raw(), resource, &raw const limits, 0).map(drop)
+    }
+}
+
 /// Returns zero if the clock does not exist, such as that of a process that was killed from outside.
 pub(super) fn read_clock(clock: c_int) -> Span {
     let mut time = [0_u64; 2];
@@ -124,7 +139,7 @@ pub(super) fn spawn(
             }
             _ = syscall!(Sysno::setpgid, 0, 0);
             for (resource, limit) in limits {
-                syscall!(Sysno::setrlimit, *resource, [*limit, *limit].as_ptr())
+                change_limit(Pid::from_raw(0), *resource, |_| *limit)
                     .map_err(during(Preparation::SetLimits))?;
             }
             _ = syscall!(Sysno::dup2, shared.as_raw_fd(), 0);

@@ -9,16 +9,17 @@ use std::os::unix::fs::FileExt;
 use std::sync::atomic::Ordering::Relaxed;
 
 pub(super) const PAGE_BYTES: usize = 4096;
-/// This lies far from where Linux, Go and Java place their memory.
-pub(super) const ADDRESS: usize = 0x7000_0000_0000;
+/// Linux leaves 128 MiB below the top of the stack free, and this lies at their lower end. Sanitizers allow mappings there.
+pub(super) const ADDRESS: usize = 0x7fff_f810_0000;
 const CODE_OFFSET: usize = 1024;
 /// The address of the instructions `syscall` and `int3`.
 pub(super) const CALL_ADDRESS: usize = ADDRESS + CODE_OFFSET;
 pub(super) const CLOCK_ADDRESS: usize = ADDRESS + PAGE_BYTES;
 pub(super) const SCRATCH_ADDRESS: usize = CLOCK_ADDRESS + 64;
-/// Each reading advances the clocks, so that a loop on them ends.
-pub(super) const READING_NANOS: u64 = 100;
-pub(super) const SLOT_BYTES: usize = 128;
+/// Each reading advances the clocks by this time, and by up to 255 ns more that follow from the reading itself. So a loop on the
+/// clocks ends, and a program that times its own computing sees it take varying microseconds.
+pub(super) const READING_NANOS: u64 = 1000;
+pub(super) const SLOT_BYTES: usize = 192;
 /// These have the slots from 1 on.
 const FUNCTIONS: [&str; 3] = ["__vdso_clock_gettime", "__vdso_gettimeofday", "__vdso_time"];
 pub(super) const CODE_BYTES: usize = SLOT_BYTES * (1 + FUNCTIONS.len());

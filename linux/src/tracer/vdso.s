@@ -5,7 +5,9 @@
 .macro interregnum_read_clock
     movabs ${CLOCK}, %r8
     mov (%r8), %rax
-    add ${READING_NANOS}, %rax
+    imul $0x5bd1e995, %eax, %ecx
+    shr $24, %ecx
+    lea {READING_NANOS}(%rax, %rcx), %rax
     cmp 8(%r8), %rax
     jae 2f
     mov %rax, (%r8)

@@ -88,7 +88,7 @@ fn compare_random_operations(seeds: Range<u64>) {
 #[test]
 fn the_number_of_mapped_files_has_a_limit() {
     let failure = failure_of("files-too-many-mappings");
-    assert!(failure.contains("maps more than 128 of its own files at once"), "{failure}");
+    assert!(failure.contains("maps more than 1024 of its own files at once"), "{failure}");
 }
 
 #[test]
@@ -156,4 +156,32 @@ fn the_name_of_a_kind_stands_for_all_its_nodes() {
             line.text() == "10.0.0.1 10.0.1.1 10.0.1.1 node-1 node n1"
         })
         .assert_holds(0..1);
+}
+
+#[test]
+fn watches_behave_as_on_linux() {
+    same_as_on_linux("files-watches");
+}
+
+#[test]
+fn asynchronous_requests_behave_as_on_linux() {
+    same_as_on_linux("files-asynchronous");
+}
+
+#[test]
+fn mounts_inodes_holes_and_extended_attributes_are_those_of_ext4() {
+    for name in ["files-mounts", "files-inodes", "files-holes", "files-extended-attributes"] {
+        assert_eq!(printed_by(name, 0), ["done"]);
+    }
+}
+
+#[test]
+fn a_kill_can_cut_a_write_short_but_another_write_cannot() {
+    assert_eq!(printed_by("files-killed-writer", 0), ["done"]);
+}
+
+#[test]
+fn the_seed_chooses_the_order_of_a_listing() {
+    let [first, second] = [0, 1].map(|seed| printed_by("files-order", seed).concat());
+    assert!(first != second && first != "abcdefgh", "{first} {second}");
 }

@@ -1,6 +1,8 @@
 //! Tests of descriptors, and of all objects behind them except files.
 
-use crate::support::{printed_by, same_as_on_linux};
+use crate::support::{lines_of, printed_by, probe, same_as_on_linux};
+use interregnum_linux::prelude::*;
+use std::collections::BTreeSet;
 
 #[test]
 fn descriptors_are_duplicated_and_closed() {
@@ -163,4 +165,27 @@ fn a_node_lists_its_own_interfaces() {
         "no such name: -19",
     ];
     assert_eq!(printed_by("interfaces", 0), expected);
+}
+
+/// A busy Linux may put off the delivery, so the result is not compared with a real one.
+#[test]
+fn loopback_delivers_within_the_call() {
+    let lines = printed_by("loopback", 0);
+    assert_eq!(lines[3], "  ab");
+    assert!(lines[4].ends_with("= 1") && lines[5].ends_with("(os error 92)"), "{lines:?}");
+}
+
+#[test]
+fn a_listener_is_in_the_list_of_sockets() {
+    same_as_on_linux("socket-lists");
+}
+
+#[test]
+fn messages_larger_than_a_segment_are_read_and_written_in_pieces() {
+    let mut seen = BTreeSet::new();
+    for seed in 0..3 {
+        let test = Process::nodes(2, probe("pieces")).random_faults([]);
+        seen.extend(lines_of(test, seed).iter().map(|line| line.text().to_owned()));
+    }
+    assert_eq!(Vec::from_iter(seen), ["read 20000", "write 20000"]);
 }

@@ -183,3 +183,14 @@ fn no_process_stays_when_the_test_is_killed() {
         });
     }
 }
+
+#[test]
+fn semaphores_and_rare_futexes_are_as_on_linux() {
+    same_as_on_linux("semaphores");
+    same_as_on_linux("rare-futexes");
+}
+
+#[test]
+fn a_stop_ends_the_same_waits_as_on_linux() {
+    same_as_on_linux("stopped-waits");
+}

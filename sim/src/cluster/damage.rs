@@ -85,7 +85,6 @@ impl<M: Machine> Cluster<M> {
                     self.record_miss(cause.fault, Miss::Protected);
                 } else {
                     self.record_miss(cause.fault, Miss::Unnoticed);
-                    self.keep_extent_at(node, volume, slot);
                     self.volume(node, volume)
                         .set_content(slot, DurableContent::Defective(cause.defect, cause.fault));
                     let harm = match cause.defect {
@@ -186,7 +185,6 @@ impl<M: Machine> Cluster<M> {
                 self.add_affected_record(fault, record);
                 // The slot of a torn write holds neither the old record nor the new one.
                 if outcome == PowerLossOutcome::Torn && may_tear(node, at, record) {
-                    self.keep_extent(node, stored.clone());
                     let torn = DurableContent::Defective(SlotDefect::Damaged, fault);
                     self.volume(node, volume).set_content(at.slot, torn);
                     driver.see(self, &Event::Damaged { node, at, harm: Harm::Torn, record });

@@ -303,9 +303,7 @@ impl<M: Machine> Cluster<M> {
                     let at = DiskPlace { volume: at.volume, slot };
                     let record = self.record_kind_at(node, volume, slot);
                     driver.see(self, &Event::Damaged { node, at, harm: Harm::Overwritten, record });
-                    self.keep_extent_at(node, volume, slot);
                 }
-                self.keep_extent(node, stored);
                 self.record_fault_effect(fault);
                 self.add_affected_record(fault, kind);
             }

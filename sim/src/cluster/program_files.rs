@@ -1,13 +1,14 @@
 //! The records that belong to the files of real programs and modules. Faults know their paths, and treat them as a file
 //! system would.
 
-use super::disk_content::{DurableContent, StoredRecord};
+use super::disk_content::DurableContent;
+use super::storage::SyncPoint;
 use super::{Cluster, DiskAccess, DiskFaultEffect, DiskOperation, Driver, PendingAction};
 use crate::scenario::{PathPattern, SeamTrigger};
 use interregnum_core::{
     DiskError, DiskImage, DiskPlace, DiskSlot, Effect, FileOperation, Machine, NodeId, Volume,
 };
-use interregnum_files::{RareChange, Record, Ticket, extent_place, is_extent_place};
+use interregnum_files::{RareChange, Record, Ticket};
 
 /// The functions that recognise the outputs of real programs. They return `None` or false for those of other nodes.
 pub struct ProgramOutputs<M: Machine> {
@@ -39,7 +40,6 @@ impl<M: Machine> Cluster<M> {
         files: Option<&PathPattern>,
     ) -> bool {
         match self.file_record_at(node, volume, slot) {
-            Some(_) if is_extent_place(DiskPlace::local(volume, slot.0)) => false,
             Some(record) => {
                 record.is_data() && files.is_none_or(|files| files.matches(record.path()))
             }
@@ -47,24 +47,21 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
-    /// Calls [`Self::keep_extent`] for the record in a slot that a fault is about to destroy.
-    pub(super) fn keep_extent_at(&mut self, node: NodeId, volume: u8, slot: DiskSlot) {
-        if let Some(DurableContent::Record(stored)) = self.volume(node, volume).content(slot) {
-            let stored = stored.clone();
-            self.keep_extent(node, stored);
-        }
-    }
-
-    /// Sets the record of a sector aside, so that a fault which takes its bytes does not change the length of its file.
-    #[cold]
-    pub(super) fn keep_extent(&mut self, node: NodeId, taken: StoredRecord<M::Record>) {
-        let Some(record) = (self.program_outputs.record)(&taken.record) else { return };
-        let home = extent_place(taken.home.slot);
-        let Volume::Local(volume) = home.volume else { unreachable!("files use no shared disk") };
-        let kept = self.file_record_at(node, volume, home.slot);
-        if kept.is_none_or(|kept| kept.serial() < record.serial()) {
-            let content = DurableContent::Record(StoredRecord { home, record: taken.record });
-            self.volume(node, volume).set_content(home.slot, content);
+    /// Returns the changes that a sync covers. That of a file leaves out the other files on its volume.
+    #[inline]
+    pub(super) fn sync_point_of(
+        &mut self,
+        node: NodeId,
+        volume: u8,
+        ticket: &M::Ticket,
+    ) -> SyncPoint {
+        let ProgramOutputs { record: record_of, ticket: ticket_of, .. } = self.program_outputs;
+        let storage = self.volume(node, volume);
+        match ticket_of(ticket) {
+            Some(ticket) => storage.partial_sync_point(&|record| {
+                record_of(record).is_none_or(|record| ticket.covers(record))
+            }),
+            None => storage.sync_point(),
         }
     }
 

@@ -282,7 +282,7 @@ impl<M: Machine> Cluster<M> {
                     true => self.acknowledge_early(process_index, &ticket, driver),
                     false => self.processes[process_index].life,
                 };
-                let sync_point = self.volume(node, volume).sync_point();
+                let sync_point = self.sync_point_of(node, volume, &ticket);
                 let after = driver.sync_duration(node);
                 let (key, place) = self.pending_actions.vacant_place();
                 let sync = LocalSync { process_index, life, volume, sync_point, ticket };

@@ -3,6 +3,7 @@
 //! Changes wait in a list (`unsynced`) until a sync makes them durable, oldest first. A sync covers the changes that
 //! were issued before it, so it stores their number as its sync point. For example, 3 changes were removed from the
 //! list before and 2 wait in it. Then a sync that is issued now covers all changes up to number 5, and no later ones.
+//! A sync of only some changes first moves the others behind them.
 
 use super::disk_content::{ChangeKind, DiskChange, DurableContent, intact_content};
 use super::old_content::OldContent;
@@ -20,6 +21,8 @@ pub(crate) struct Storage<R> {
     pub(super) unsynced: VecDeque<DiskChange<R>>,
     /// The number of changes that have left `unsynced` for any reason. Sync points count from the beginning.
     pub(super) removed_count: u64,
+    /// The change count of the latest partial sync point.
+    claimed_count: u64,
     /// True if anything ever failed here. Until then no process has an error to receive.
     has_failed: bool,
     /// The number of failed syncs. A failed sync also fails the syncs that are in progress.
@@ -45,6 +48,7 @@ impl<R: Clone> Default for Storage<R> {
             defective_slots: LiteMap::new_vec(),
             unsynced: VecDeque::new(),
             removed_count: 0,
+            claimed_count: 0,
             has_failed: false,
             failed_sync_count: 0,
             pending_errors: LiteMap::new_vec(),
@@ -68,6 +72,26 @@ impl<R: Clone> Storage<R> {
             change_count: self.removed_count + self.unsynced.len() as u64,
             failed_sync_count: self.failed_sync_count,
         }
+    }
+
+    /// Like [`Self::sync_point`], for a sync that leaves out some records. It moves them behind its own, so that each sync
+    /// still covers the oldest changes. All syncs of the volume must begin here.
+    #[cold]
+    pub(super) fn partial_sync_point(&mut self, is_covered: &dyn Fn(&R) -> bool) -> SyncPoint {
+        let claimed = self.claimed_count.saturating_sub(self.removed_count);
+        let mut sync_point = self.sync_point();
+        let first_free = usize::try_from(claimed).map_or(0, |count| count.min(self.unsynced.len()));
+        let coverage = |change: &DiskChange<R>| change.stored().map(|it| is_covered(&it.record));
+        if self.unsynced.range(first_free..).any(|change| coverage(change) == Some(false)) {
+            // An erasure stays behind, too, because it must follow the writes that it removes.
+            let free = self.unsynced.split_off(first_free).into_iter();
+            let (own, others): (Vec<_>, Vec<_>) = free.partition(|it| coverage(it) == Some(true));
+            self.unsynced.extend(own);
+            sync_point = self.sync_point();
+            self.unsynced.extend(others);
+        }
+        self.claimed_count = sync_point.change_count;
+        sync_point
     }
 
     /// Returns a sync point that covers all changes.
@@ -137,6 +161,8 @@ impl<R: Clone> Storage<R> {
     /// writes.
     pub(crate) fn clear_errors(&mut self, process: ProcessId) {
         self.pending_errors.remove(&process);
+        // Otherwise its next partial sync would cover the changes of an earlier one, and could lose them without a report.
+        self.claimed_count = 0;
         let own_changes = self.unsynced.iter_mut().filter(|change| change.by == process);
         for change in own_changes.filter(|change| matches!(change.kind, ChangeKind::Failed(_))) {
             change.kind = ChangeKind::Ignored;

@@ -47,7 +47,7 @@ impl Files {
         for name in ["data", "tmp"] {
             first_files.add(FileId::ROOT, name.as_bytes(), Kind::Folder, MODE);
         }
-        match first_files.recover(&unwrap_disk(image), &Cache::default(), life, seed) {
+        match first_files.recover(&unwrap_disk(image), &Cache::of_unknown_crash(), life, seed) {
             Ok(store) => Ok(Self { store, added_bytes: 0 }),
             Err(_) => Err("it has started too often for its files"),
         }

@@ -13,7 +13,7 @@ use libc::*;
 use nix::errno::Errno;
 
 /// Returns the file at a path. `flags` are those of `fchownat`.
-fn file_at(
+pub(super) fn file_at(
     kernel: &mut Kernel,
     call: &Call,
     dirfd: c_int,
@@ -26,7 +26,7 @@ fn file_at(
     kernel.find(&UserPath::at(call, dirfd, pathname)?, flags)
 }
 
-fn file_of(kernel: &Kernel, call: &Call, fd: c_int) -> Outcome<Node> {
+pub(super) fn file_of(kernel: &Kernel, call: &Call, fd: c_int) -> Outcome<Node> {
     kernel.usable_object(call, fd)?;
     kernel.node_of_descriptor(call.process, fd)
 }
@@ -37,6 +37,7 @@ fn change(kernel: &mut Kernel, node: Node, edit: impl FnOnce(&mut Attributes)) -
             let mut attributes = kernel.files.store.inode(file).attributes.clone();
             edit(&mut attributes);
             kernel.change_files(|files| files.store.set_attributes(file, attributes));
+            kernel.tell_watchers(file, IN_ATTRIB);
             Ok(0)
         }
         // No other user could notice the mode of a pipe or a socket.
@@ -138,24 +139,6 @@ fn keep_owner(kernel: &Kernel, node: Node, owner: c_int, group: c_int) -> Outcom
         }
     }
     Ok(0)
-}
-
-pub(in crate::kernel) fn xattr(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let path = call.word(0);
-    file_at(kernel, call, AT_FDCWD, path, 0)?;
-    Err(Errno::EOPNOTSUPP.into())
-}
-
-pub(in crate::kernel) fn lxattr(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let path = call.word(0);
-    file_at(kernel, call, AT_FDCWD, path, AT_SYMLINK_NOFOLLOW)?;
-    Err(Errno::EOPNOTSUPP.into())
-}
-
-pub(in crate::kernel) fn fxattr(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let fd = call.int(0);
-    file_of(kernel, call, fd)?;
-    Err(Errno::EOPNOTSUPP.into())
 }
 
 /// The time of the last access and that of the last change, each in seconds and nanoseconds.

@@ -3,14 +3,13 @@
 //! Only the simulator knows whether a fault hits a call. So a handler stops with a question before it has any effect, and the
 //! scheduler calls it again when the question is answered.
 
-use super::layout::VOLATILE_FOLDERS;
+use super::file_systems::DISK;
 use crate::kernel::call::{Outcome, Stop};
 use crate::kernel::{Kernel, Output};
 use interregnum_core::{DiskError, FileOperation};
 use interregnum_files::FileId;
 use nix::errno::Errno;
 use std::ops::Range;
-use std::path::Path;
 use std::sync::Arc;
 
 /// Asks whether a fault lets an operation on a file fail.
@@ -44,8 +43,7 @@ impl Kernel {
         operation: FileOperation,
         file: FileId,
     ) -> Outcome<Option<DiskError>> {
-        // A file without a name may be in memory.
-        if !self.files.faults.are_possible || self.files.store.inode(file).links == 0 {
+        if !self.files.faults.are_possible || *self.file_system_of_own(file) != DISK {
             return Ok(None);
         }
         self.fault_at(operation, self.files.store.subject(file))
@@ -67,7 +65,7 @@ impl Kernel {
         folder: FileId,
         name: &[u8],
     ) -> Outcome<()> {
-        if !self.files.faults.are_possible {
+        if !self.files.faults.are_possible || *self.file_system_of_own(folder) != DISK {
             return Ok(());
         }
         let path = self.files.store.subject_in(folder, name);
@@ -75,9 +73,6 @@ impl Kernel {
     }
 
     fn fault_at(&mut self, operation: FileOperation, path: Arc<str>) -> Outcome<Option<DiskError>> {
-        if VOLATILE_FOLDERS.iter().any(|folder| Path::new(&*path).starts_with(folder)) {
-            return Ok(None);
-        }
         let question = Question { operation, path };
         let answers = &self.files.faults.answers;
         let Some(&(_, answer)) = answers.iter().find(|(asked, _)| *asked == question) else {

@@ -1,8 +1,10 @@
 //! The devices, links and texts that the kernel makes up, apart from the folders of processes.
 
+use super::file_systems::mounts;
 use super::layout::HOME;
-use crate::kernel::tasks::Pid;
-use crate::kernel::{Kernel, MEMORY_BYTES, USER, USER_NAME};
+use crate::Protocol;
+use crate::kernel::tasks::{Pid, Tid};
+use crate::kernel::{Kernel, MEMORY_BYTES, RELEASE, USER, USER_NAME};
 use interregnum_core::{FingerprintHasher, StableHash};
 use interregnum_files::Name;
 use std::fmt::Write;
@@ -18,9 +20,12 @@ pub(super) struct FixedFile {
 #[derive(Clone, Copy)]
 pub(super) enum Source {
     Device(Device),
+    /// The block device of the files. Only root could open it.
+    Disk,
     Link(&'static str),
     /// A link to the folder of the process that follows it.
     OwnProcess,
+    OwnThread,
     Text(&'static str),
     /// A text that is made anew whenever it is read from its start.
     Made(fn(&Kernel) -> String),
@@ -52,6 +57,7 @@ pub(super) const FIXED_FILES: &[FixedFile] = &[
     fixed("/dev/stdin", Source::Link("/proc/self/fd/0")),
     fixed("/dev/stdout", Source::Link("/proc/self/fd/1")),
     fixed("/dev/urandom", Source::Device(Device::UnblockingRandom)),
+    fixed("/dev/vda", Source::Disk),
     fixed("/dev/zero", Source::Device(Device::Zero)),
     fixed("/etc/gai.conf", Source::Text("")),
     fixed("/etc/group", Source::Made(|_| format!("root:x:0:\n{USER_NAME}:x:{USER}:\n"))),
@@ -61,37 +67,80 @@ pub(super) const FIXED_FILES: &[FixedFile] = &[
     fixed("/etc/hosts", Source::Made(hosts)),
     fixed("/etc/localtime", Source::Link("/usr/share/zoneinfo/Etc/UTC")),
     fixed("/etc/machine-id", Source::Made(machine_id)),
+    fixed("/etc/mtab", Source::Link("/proc/mounts")),
     fixed("/etc/nsswitch.conf", Source::Text(NAME_SERVICES)),
     fixed("/etc/passwd", Source::Made(users)),
     fixed("/etc/resolv.conf", Source::Text("nameserver 127.0.0.1\noptions timeout:1 attempts:1\n")),
     fixed("/etc/timezone", Source::Text("Etc/UTC\n")),
     fixed("/proc/cpuinfo", Source::Made(processors)),
+    fixed(
+        "/proc/filesystems",
+        Source::Text("nodev\tsysfs\nnodev\ttmpfs\nnodev\tproc\nnodev\tdevtmpfs\n\text4\n"),
+    ),
     fixed("/proc/loadavg", Source::Text("0.00 0.00 0.00 1/1 1\n")),
     fixed("/proc/meminfo", Source::Made(memory)),
-    fixed("/proc/mounts", Source::Text(MOUNTS)),
+    fixed("/proc/mounts", Source::Made(|_| mounts())),
     fixed(
         "/proc/net/if_inet6",
         Source::Text("00000000000000000000000000000001 01 80 10 80       lo\n"),
     ),
+    fixed(
+        "/proc/net/tcp",
+        Source::Made(|kernel| kernel.list_internet_sockets(Protocol::Tcp, false)),
+    ),
+    fixed(
+        "/proc/net/tcp6",
+        Source::Made(|kernel| kernel.list_internet_sockets(Protocol::Tcp, true)),
+    ),
+    fixed(
+        "/proc/net/udp",
+        Source::Made(|kernel| kernel.list_internet_sockets(Protocol::Udp, false)),
+    ),
+    fixed(
+        "/proc/net/udp6",
+        Source::Made(|kernel| kernel.list_internet_sockets(Protocol::Udp, true)),
+    ),
+    fixed("/proc/net/unix", Source::Made(Kernel::list_unix_sockets)),
     fixed("/proc/self", Source::OwnProcess),
     fixed("/proc/stat", Source::Made(statistics)),
+    fixed("/proc/sys/fs/aio-max-nr", Source::Text("1048576\n")),
+    fixed("/proc/sys/fs/aio-nr", Source::Text("0\n")),
+    fixed("/proc/sys/fs/file-max", Source::Text("262144\n")),
+    fixed("/proc/sys/fs/inotify/max_user_instances", Source::Text("128\n")),
+    fixed("/proc/sys/fs/inotify/max_user_watches", Source::Text("65536\n")),
     fixed("/proc/sys/kernel/hostname", Source::Made(host_name)),
+    fixed("/proc/sys/kernel/osrelease", Source::Made(|_| format!("{RELEASE}\n"))),
+    fixed("/proc/sys/kernel/pid_max", Source::Text("4194304\n")),
     fixed(
         "/proc/sys/kernel/random/boot_id",
         Source::Made(|kernel| uuid(digest(&kernel.files.boot_id))),
     ),
     fixed("/proc/sys/kernel/random/uuid", Source::RandomUuid),
     fixed("/proc/sys/net/core/somaxconn", Source::Text("4096\n")),
+    fixed("/proc/sys/net/ipv4/ip_local_port_range", Source::Text("32768\t60999\n")),
+    // As in a container, any user can bind port 80.
+    fixed("/proc/sys/net/ipv4/ip_unprivileged_port_start", Source::Text("0\n")),
+    fixed("/proc/sys/vm/max_map_count", Source::Text("1048576\n")),
     fixed("/proc/sys/vm/overcommit_memory", Source::Text("1\n")),
+    fixed("/proc/thread-self", Source::OwnThread),
     fixed("/proc/uptime", Source::Made(uptime)),
+    fixed(
+        "/proc/version",
+        Source::Made(|_| format!("Linux version {RELEASE} (root@localhost) #1 SMP\n")),
+    ),
+    fixed("/sys/block/vda/dev", Source::Text("254:0\n")),
+    fixed("/sys/block/vda/queue/logical_block_size", Source::Text("512\n")),
+    fixed("/sys/block/vda/queue/physical_block_size", Source::Text("512\n")),
+    fixed("/sys/block/vda/queue/rotational", Source::Text("0\n")),
+    // With "write through", a program could leave out its syncs after direct writes.
+    fixed("/sys/block/vda/queue/write_cache", Source::Text("write back\n")),
+    fixed("/sys/dev/block/254:0", Source::Link("../../block/vda")),
     fixed("/sys/devices/system/cpu/online", Source::Made(processor_range)),
     fixed("/sys/devices/system/cpu/possible", Source::Made(processor_range)),
     fixed("/var/run", Source::Link("/run")),
 ];
 
 const NAME_SERVICES: &str = "passwd: files\ngroup: files\nhosts: files\nnetworks: files\nprotocols: files\nservices: files\n";
-/// Java finds the file system of a path in this list.
-const MOUNTS: &str = "/dev/vda / ext4 rw 0 0\n";
 
 impl FixedFile {
     /// Returns the target of a link that is the same for all processes.
@@ -102,9 +151,10 @@ impl FixedFile {
         }
     }
 
-    pub(super) fn link_target_for(&self, reader: Pid) -> Option<Name> {
+    pub(super) fn link_target_for(&self, reader: Pid, thread: Option<Tid>) -> Option<Name> {
         match self.source {
             Source::OwnProcess => Some(reader.0.to_string().as_bytes().into()),
+            Source::OwnThread => Some(format!("{}/task/{}", reader.0, thread?.0).as_bytes().into()),
             _ => Some(self.link_target()?.as_bytes().into()),
         }
     }

@@ -4,13 +4,17 @@ use super::paths::{MAX_PATH_BYTES, UserPath};
 use super::tree::Node;
 use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Outcome};
-use interregnum_files::{Name, index};
+use crate::kernel::io::ObjectId;
+use interregnum_files::Name;
 use libc::*;
 use nix::errno::Errno;
+use std::collections::BTreeMap;
+use syscalls::Sysno;
 
-/// The size of a `struct linux_dirent64` without its name.
+/// The size of an entry without its name, its final zero and its padding.
 const HEADER_BYTES: usize = 19;
 
+/// Also answers the older `getdents`, whose entries have their type in the last byte instead of before the name.
 pub(in crate::kernel) fn getdents64(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let fd = call.int(0);
     let dirp = call.word(1);
@@ -21,45 +25,74 @@ pub(in crate::kernel) fn getdents64(kernel: &mut Kernel, call: &mut Call) -> Out
         return Err(Errno::ENOENT.into());
     }
     let file = kernel.open_file_mut(id);
-    if file.position == 0 || file.listing.is_empty() {
-        kernel.open_file_mut(id).listing = listing(kernel, folder);
-    }
-    let file = kernel.open_file_mut(id);
-    let room = count as usize;
-    let mut bytes = Vec::new();
     let mut position = file.position;
-    while let Some((name, inode, kind)) = file.listing.get(index(position)) {
+    if position == 0 || file.listing.is_empty() {
+        kernel.open_file_mut(id).listing = listing_beneath(kernel, folder);
+    }
+    let mut bytes = Vec::new();
+    while let Some((found, name)) = next_name(kernel, id, folder, position) {
         let size = (HEADER_BYTES + name.len() + 1).next_multiple_of(8);
         let end = bytes.len() + size;
-        if end > room && bytes.is_empty() {
+        if end > count as usize && bytes.is_empty() {
             return Err(Errno::EINVAL.into());
-        } else if end > room {
+        } else if end > count as usize {
             break;
         }
-        position += 1;
-        bytes.extend(inode.to_le_bytes());
+        position = found + 1;
+        let Some(node) = entry_named(kernel, folder, &name) else { continue };
+        let status = kernel.status(node);
+        // `DT_REG` and its kin are the bits of `S_IFMT`.
+        let kind = (status.mode >> 12).to_le_bytes()[0];
+        bytes.extend(status.inode.to_le_bytes());
         bytes.extend(position.to_le_bytes());
         bytes.extend(&size.to_le_bytes()[..2]);
-        // `DT_REG` and its kin are the bits of `S_IFMT`.
-        bytes.push((kind >> 12).to_le_bytes()[0]);
-        bytes.extend(&**name);
+        if call.number == Sysno::getdents64 {
+            bytes.push(kind);
+        }
+        bytes.extend(&*name);
         bytes.resize(end, 0);
+        if call.number == Sysno::getdents {
+            bytes[end - 1] = kind;
+        }
     }
     call.memory.write_bytes(dirp, &bytes)?;
-    file.position = position;
+    kernel.open_file_mut(id).position = position;
     Ok(bytes.len())
 }
 
-fn listing(kernel: &mut Kernel, folder: Node) -> Vec<(Name, u64, u32)> {
-    let parent = kernel.parent_of(folder).unwrap_or(folder);
-    let mut entries = vec![(Name::from(*b"."), folder), (Name::from(*b".."), parent)];
-    entries.extend(kernel.children(folder));
-    let mut listing = Vec::new();
-    for (name, node) in entries {
-        let status = kernel.status(node);
-        listing.push((name, status.inode, status.mode & S_IFMT));
+/// Returns the names that the store does not have, by their positions. Those in `/proc` and in real folders are sorted.
+fn listing_beneath(kernel: &Kernel, folder: Node) -> BTreeMap<u64, Name> {
+    let mut listing = BTreeMap::from([(0, Name::from(*b".")), (1, Name::from(*b".."))]);
+    let is_hashed = matches!(folder, Node::Own(id) if id != kernel.files.tree.processes);
+    for name in kernel.names_beneath(folder) {
+        let position =
+            if is_hashed { kernel.files.store.position_of(&name) } else { listing.len() as u64 };
+        listing.insert(position, name);
     }
     listing
+}
+
+/// Returns the first name from this position on, after its own position.
+fn next_name(
+    kernel: &mut Kernel,
+    id: ObjectId,
+    folder: Node,
+    position: u64,
+) -> Option<(u64, Name)> {
+    let beneath = kernel.open_file_mut(id).listing.range(position..).next();
+    let beneath = beneath.map(|(found, name)| (*found, name.clone()));
+    let Node::Own(folder) = folder else { return beneath };
+    let own = kernel.files.store.inode(folder).next_entry(position);
+    let own = own.map(|(found, name)| (found, name.clone()));
+    beneath.into_iter().chain(own).min()
+}
+
+fn entry_named(kernel: &mut Kernel, folder: Node, name: &[u8]) -> Option<Node> {
+    match name {
+        b"." => Some(folder),
+        b".." => Some(kernel.parent_of(folder).unwrap_or(folder)),
+        _ => kernel.find_child(folder, name),
+    }
 }
 
 pub(in crate::kernel) fn getcwd(kernel: &mut Kernel, call: &mut Call) -> Outcome {

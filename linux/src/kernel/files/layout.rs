@@ -1,6 +1,7 @@
 //! The tree that a node has before it changes anything.
 
 use super::Files;
+use super::file_systems::MOUNTED;
 use super::fixed::FIXED_FILES;
 use super::tree::{Node, Tree};
 use interregnum_files::{FileId, FirstFiles, Kind, Level};
@@ -24,7 +25,7 @@ pub(super) const SYSTEM_FOLDERS: [&str; 9] =
 const EMPTY_FOLDERS: [&str; 7] =
     ["/data", "/srv", "/tmp", "/var/cache", "/var/lib", "/var/log", "/var/tmp"];
 /// Linux keeps these in memory, so a power failure empties them.
-pub(super) const VOLATILE_FOLDERS: [&str; 2] = ["/dev/shm", "/run"];
+const VOLATILE_FOLDERS: [&str; 2] = ["/dev/shm", "/run"];
 
 /// What a node has besides the content of its disk. It may differ between lives.
 #[derive(Clone, Debug, Default)]
@@ -36,6 +37,8 @@ pub(crate) struct Layout {
     pub(crate) mounts: Vec<(String, PathBuf)>,
     /// It is the same in all lives.
     pub(crate) level: Level,
+    /// It decides the order of the names in folders, and is the same in all lives.
+    pub(crate) listing_seed: u64,
 }
 
 struct Builder {
@@ -51,7 +54,8 @@ impl Layout {
 
     /// An error continues the name of the node.
     pub(super) fn build(&self) -> Result<(FirstFiles, Tree), String> {
-        let mut builder = Builder { files: FirstFiles::new(self.level), tree: Tree::new() };
+        let files = FirstFiles::with_separate_syncs(self.level, self.listing_seed);
+        let mut builder = Builder { files, tree: Tree::new() };
         builder.add_system()?;
         // A mount may lie inside one with a shorter path.
         let mut mounts: Vec<_> = self.mounts.iter().collect();
@@ -100,6 +104,10 @@ impl Builder {
         for path in VOLATILE_FOLDERS {
             let folder = self.folder(path)?;
             self.tree.volatile.push(folder);
+        }
+        for system in MOUNTED {
+            let folder = self.folder(system.mount_point)?;
+            self.tree.mount_points.insert(folder, system);
         }
         self.tree.home = self.folder(HOME)?;
         self.tree.processes = self.folder("/proc")?;

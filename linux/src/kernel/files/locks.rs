@@ -241,7 +241,8 @@ pub(in crate::kernel) fn flock(kernel: &mut Kernel, call: &mut Call) -> Outcome 
         return Err(Errno::EINVAL.into());
     }
     let id = kernel.usable_object(call, fd)?;
-    let node = kernel.node_of(id).ok_or(Errno::ENOLCK)?;
+    // Loggers lock their standard output. Their writes to it are atomic anyway.
+    let Some(node) = kernel.node_of(id) else { return Ok(0) };
     let wanted =
         Lock { owner: Owner::WholeFile(id), range: 0..NO_END, is_exclusive: kind == LOCK_EX };
     // As on Linux, a change of the kind gives up the old lock, even if the new one is refused.

@@ -4,6 +4,7 @@
 //! store learns of changes through a mapping by comparison, before a sync and at a crash.
 
 use super::fixed::Device;
+use super::syncs::SyncKind;
 use super::transfers::device_of;
 use super::tree::Node;
 use super::{Files, real_failure};
@@ -14,6 +15,7 @@ use libc::*;
 use nix::errno::Errno;
 use nix::fcntl::FallocateFlags;
 use nix::sys::memfd::{MFdFlags, memfd_create};
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::unistd::{Whence, lseek};
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -22,11 +24,13 @@ use std::ops::Range;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 
-/// Each mirror takes a real descriptor, of which all runs together may have only about 1,024.
-const MAX_MIRRORS: usize = 128;
+/// Each mirror takes a real descriptor of the test's process.
+const MAX_MIRRORS: usize = 1_024;
 /// Each time that this many more mirrors exist, those without a mapping are closed.
 const MIRRORS_PER_SWEEP: usize = 8;
 const PAGE_BYTES: usize = 4096;
+/// A mapping with `MAP_NORESERVE` of at least this size does not count for the limit on the data of a process.
+const MIN_RESERVATION_BYTES: usize = 1 << 30;
 const CHUNK_BYTES: u64 = 1 << 16;
 /// The name of a mirror is this, and the number of its file.
 const MIRROR_PREFIX: &str = "node-file-";
@@ -148,13 +152,6 @@ impl Files {
         }
     }
 
-    /// Closes the mirror of a file that is neither named nor open. Its mappings live on by themselves.
-    pub(super) fn forget_if_gone(&mut self, file: FileId) {
-        if !self.store.exists(file) {
-            self.mirrors.remove(&file);
-        }
-    }
-
     /// Returns a real file with the present content of an own one, open only for reading.
     pub(super) fn real_copy(&mut self, file: FileId) -> Outcome<File> {
         self.absorb(file, 0..MAX_FILE_BYTES)?;
@@ -207,6 +204,7 @@ impl Kernel {
         mirror.may_differ |= may_write && prot & PROT_WRITE != 0;
         let outcome = self.map_real_file(call, &mirror.file, may_write);
         self.files.mirrors.insert(file, mirror);
+        self.plan_write_back();
         outcome
     }
 
@@ -214,6 +212,12 @@ impl Kernel {
         let count = self.files.mirrors.len();
         if count > 0 && count.is_multiple_of(MIRRORS_PER_SWEEP) {
             self.close_unused_mirrors()?;
+        }
+        // The usual soft limit is 1,024 for all runs together.
+        if count == MIRRORS_PER_SWEEP
+            && let Ok((_, hard)) = getrlimit(Resource::RLIMIT_NOFILE)
+        {
+            _ = setrlimit(Resource::RLIMIT_NOFILE, hard, hard);
         }
         if self.files.mirrors.len() >= MAX_MIRRORS {
             return Err(Stop::Unsupported(format!(
@@ -230,9 +234,13 @@ pub(in crate::kernel) fn mmap(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let flags = call.int(3);
     let fd = call.int(4);
     let offset = call.word(5);
-    // An anonymous mapping gets here only if it asks for huge pages, of which the node has none.
+    // `MAP_SHARED_VALIDATE` includes this bit.
+    let is_shared = flags & MAP_SHARED != 0;
+    if is_shared {
+        kernel.forget_shared_mappings(call.process);
+    }
     if flags & MAP_ANONYMOUS != 0 {
-        return Err(Errno::ENOMEM.into());
+        return map_anonymous(kernel, call, length, prot, flags);
     }
     if !offset.is_multiple_of(PAGE_BYTES) {
         return Err(Errno::EINVAL.into());
@@ -245,8 +253,6 @@ pub(in crate::kernel) fn mmap(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     if length == 0 || flags & MAP_HUGETLB != 0 {
         return Err(Errno::EINVAL.into());
     }
-    // `MAP_SHARED_VALIDATE` includes this bit.
-    let is_shared = flags & MAP_SHARED != 0;
     if !description.is_readable()
         || (is_shared && prot & PROT_WRITE != 0 && !description.is_writable())
     {
@@ -269,20 +275,87 @@ pub(in crate::kernel) fn mmap(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     }
 }
 
+fn map_anonymous(
+    kernel: &mut Kernel,
+    call: &Call,
+    length: usize,
+    prot: c_int,
+    flags: c_int,
+) -> Outcome {
+    // The node has no huge pages.
+    if flags & MAP_HUGETLB != 0 {
+        return Err(Errno::ENOMEM.into());
+    }
+    // Sanitizers and some allocators map terabytes, of which they touch little.
+    if flags & MAP_NORESERVE != 0 && prot & PROT_WRITE != 0 && length >= MIN_RESERVATION_BYTES {
+        kernel.process_mut(call.process).real_mut().allow_more_data(length as u64);
+    }
+    Ok(kernel.thread_mut(call.thread).tracee.carry_out()??)
+}
+
+pub(in crate::kernel) fn mremap(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let old_address = call.word(0);
+    if !kernel.shared_mappings(call.process, old_address..old_address.saturating_add(1)).is_empty()
+    {
+        kernel.forget_shared_mappings(call.process);
+    }
+    Ok(kernel.thread_mut(call.thread).tracee.carry_out()??)
+}
+
+impl Kernel {
+    /// Returns the parts of own files that are mapped as shared within these addresses.
+    fn mapped_parts(
+        &mut self,
+        call: &Call,
+        addr: usize,
+        length: usize,
+    ) -> Vec<(FileId, Range<u64>)> {
+        let mut parts = Vec::new();
+        if self.files.mirrors.is_empty() || length == 0 {
+            return parts;
+        }
+        let end = addr.saturating_add(length).checked_next_multiple_of(PAGE_BYTES).unwrap_or(addr);
+        for mapping in self.shared_mappings(call.process, addr..end) {
+            if let Some(file) = mirrored_file(&mapping.name)
+                && self.files.store.exists(file)
+            {
+                let part = addr.max(mapping.addresses.start)..end.min(mapping.addresses.end);
+                let offset = mapping.offset + (part.start - mapping.addresses.start) as u64;
+                parts.push((file, offset..offset + part.len() as u64));
+            }
+        }
+        parts
+    }
+}
+
 /// The call gets here only if it allows writing.
 pub(in crate::kernel) fn mprotect(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let result = kernel.thread_mut(call.thread).tracee.carry_out()?;
-    // Even a call that fails may have changed a part of its range.
+    let addr = call.word(0);
+    let len = call.word(1);
+    // Even a call that fails may change a part of its range.
     if kernel.files.mirrors.values().any(|mirror| !mirror.may_differ) {
-        for mapping in kernel.mappings(call.process) {
-            if let Some(file) = mirrored_file(&mapping.name)
-                && let Some(mirror) = kernel.files.mirrors.get_mut(&file)
-            {
-                mirror.may_differ |= mapping.is_shared() && mapping.permissions.contains('w');
+        for (file, _) in kernel.mapped_parts(call, addr, len) {
+            if let Some(mirror) = kernel.files.mirrors.get_mut(&file) {
+                mirror.may_differ = true;
             }
         }
     }
-    Ok(result?)
+    Ok(kernel.thread_mut(call.thread).tracee.carry_out()??)
+}
+
+/// Answers the advice that is not passed on.
+pub(in crate::kernel) fn madvise(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    let addr = call.word(0);
+    let length = call.word(1);
+    let advice = call.int(2);
+    if advice != MADV_REMOVE {
+        return Err(Errno::EINVAL.into());
+    }
+    kernel.thread_mut(call.thread).tracee.carry_out()??;
+    for (file, range) in kernel.mapped_parts(call, addr, length) {
+        kernel.change_files(|files| files.zero(file, range))?;
+    }
+    Ok(0)
 }
 
 pub(in crate::kernel) fn msync(kernel: &mut Kernel, call: &mut Call) -> Outcome {
@@ -292,34 +365,16 @@ pub(in crate::kernel) fn msync(kernel: &mut Kernel, call: &mut Call) -> Outcome 
     if let Some(outcome) = kernel.resume_sync(call) {
         return outcome;
     }
-    let are_flags_valid = flags & !(MS_ASYNC | MS_SYNC | MS_INVALIDATE) == 0
-        && flags & (MS_ASYNC | MS_SYNC) != MS_ASYNC | MS_SYNC;
-    if !are_flags_valid || !addr.is_multiple_of(PAGE_BYTES) {
-        return Err(Errno::EINVAL.into());
+    // The real call checks the arguments. It has no effect, because each mapped file is in memory or cannot be changed.
+    kernel.thread_mut(call.thread).tracee.carry_out()??;
+    let mut parts = kernel.mapped_parts(call, addr, length);
+    for (file, range) in &parts {
+        kernel.change_files(|files| files.absorb(*file, range.clone()))?;
     }
-    let end = addr
-        .checked_add(length)
-        .and_then(|end| end.checked_next_multiple_of(PAGE_BYTES))
-        .ok_or(Errno::ENOMEM)?;
-    let mut mapped_bytes = 0;
-    let mut parts = Vec::new();
-    for mapping in kernel.mappings(call.process) {
-        let part = addr.max(mapping.addresses.start)..end.min(mapping.addresses.end);
-        mapped_bytes += part.len();
-        let Some(file) = mirrored_file(&mapping.name) else { continue };
-        if part.is_empty() || !mapping.is_shared() || !kernel.files.store.exists(file) {
-            continue;
-        }
-        // With `MS_ASYNC`, the changes may or may not survive a power failure.
-        let offset = mapping.offset + (part.start - mapping.addresses.start) as u64;
-        let range = offset..offset + part.len() as u64;
-        kernel.change_files(|files| files.absorb(file, range.clone()))?;
-        if flags & MS_SYNC != 0 {
-            parts.push((file, range));
-        }
+    // With `MS_ASYNC`, the changes may or may not survive a power failure.
+    if flags & MS_SYNC == 0 {
+        parts.clear();
     }
-    if mapped_bytes < end - addr {
-        return Err(Errno::ENOMEM.into());
-    }
-    kernel.sync_files(call, None, parts, 0)
+    let wait = kernel.begin_syncs(None, parts, SyncKind::DataOnly, 0);
+    kernel.wait_for_disk(call, wait)
 }

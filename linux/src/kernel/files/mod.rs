@@ -2,8 +2,11 @@
 
 pub(super) mod attributes;
 mod errors;
+pub(super) mod extended_attributes;
+mod file_systems;
 mod fixed;
 pub(super) mod folders;
+pub(super) mod inotify;
 mod layout;
 pub(super) mod locks;
 pub(super) mod mappings;
@@ -21,22 +24,24 @@ mod tree;
 
 pub(crate) use errors::Question;
 pub(crate) use fixed::ASSERTIONS_PATH;
+pub(super) use inotify::Inotify;
 pub(crate) use interregnum_files::{DiskChange, Record, Ticket};
 pub(crate) use layout::{HOME, Layout, within_home};
 pub(super) use open::{Executable, OpenFile};
 pub(super) use paths::ProcessFiles;
+pub(super) use syncs::{SyncKind, SyncWait};
 
 use super::call::Stop;
 use super::tasks::Tid;
 use super::{Kernel, Output};
 use errors::DiskFaults;
-use interregnum_core::{DiskImage, DiskPlace, Life};
-use interregnum_files::{Cache, FileId, Full, Loss, Store, losses};
+use inotify::Watchers;
+use interregnum_core::{DiskImage, DiskPlace, Life, LocalTime};
+use interregnum_files::{Cache, FileId, Full, Level, Loss, Store, losses};
 use litemap::LiteMap;
 use locks::Locks;
 use mappings::Mirror;
 use nix::errno::Errno;
-use syncs::SyncWait;
 use tree::Tree;
 
 pub(crate) struct Files {
@@ -45,7 +50,14 @@ pub(crate) struct Files {
     tree: Tree,
     locks: Locks,
     mirrors: LiteMap<FileId, Mirror>,
+    watchers: Watchers,
     sync_waits: LiteMap<Tid, SyncWait>,
+    /// The thread that has begun a write in several parts to each file. It may have finished since.
+    writers: LiteMap<FileId, Tid>,
+    /// False if unsynced changes never become durable just because time passes.
+    writes_back: bool,
+    /// The time at which the oldest unsynced change is due to be written back.
+    pub(super) write_back_at: Option<LocalTime>,
     /// The records of the present step.
     latest_writes: Vec<(DiskPlace, Record)>,
     /// True if a crash must keep all of these, because some come from a shared mapping or from the recovery.
@@ -104,7 +116,11 @@ impl Files {
             tree,
             locks: Locks::default(),
             mirrors: LiteMap::new(),
+            watchers: Watchers::default(),
             sync_waits: LiteMap::new(),
+            writers: LiteMap::new(),
+            writes_back: layout.level == Level::Linux,
+            write_back_at: None,
             latest_writes: Vec::new(),
             keeps_whole_step: false,
             boot_id: leftovers.boot_id.unwrap_or(seed),
@@ -155,8 +171,19 @@ impl Kernel {
     fn change_files<T>(&mut self, change: impl FnOnce(&mut Files) -> T) -> T {
         self.files.store.now = self.wall();
         let result = change(&mut self.files);
+        if self.files.store.has_changes() {
+            self.plan_write_back();
+        }
         self.outputs.extend(self.files.take_changes().into_iter().map(Output::Disk));
         result
+    }
+
+    /// Forgets a file if it is neither named nor open. Its mappings live on by themselves.
+    fn forget_if_gone(&mut self, file: FileId) {
+        if !self.files.store.exists(file) {
+            self.files.mirrors.remove(&file);
+            self.end_watches_of(file);
+        }
     }
 }
 

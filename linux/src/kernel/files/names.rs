@@ -28,7 +28,10 @@ impl Kernel {
             _ => mode.cast_unsigned() & 0o7777 & !self.process(process).files.umask,
         };
         self.require_disk_for_name(FileOperation::Grow, folder, &place.name)?;
-        Ok(self.change_files(|files| files.store.create(folder, &place.name, kind, mode))?)
+        let file =
+            self.change_files(|files| files.store.create(folder, &place.name, kind, mode))?;
+        self.tell_watchers_of_folder(folder, &place.name, IN_CREATE | self.folder_flag(file), 0);
+        Ok(file)
     }
 
     fn changeable_folder(&self, place: &Place) -> Outcome<FileId> {
@@ -174,6 +177,9 @@ fn add_name(kernel: &mut Kernel, old: &UserPath, new: &UserPath, flags: c_int) -
     }
     let folder = kernel.changeable_folder(&place)?;
     let Node::Own(file) = node else { return Err(Errno::EXDEV.into()) };
+    if kernel.file_system_of_own(file) != kernel.file_system_of_own(folder) {
+        return Err(Errno::EXDEV.into());
+    }
     if kernel.is_folder(node) {
         return Err(Errno::EPERM.into());
     }
@@ -182,6 +188,8 @@ fn add_name(kernel: &mut Kernel, old: &UserPath, new: &UserPath, flags: c_int) -
     }
     kernel.require_disk_for_name(FileOperation::Grow, folder, &place.name)?;
     kernel.change_files(|files| files.store.link(file, folder, &place.name))?;
+    kernel.tell_own_watchers(file, IN_ATTRIB);
+    kernel.tell_watchers_of_folder(folder, &place.name, IN_CREATE, 0);
     Ok(0)
 }
 
@@ -222,8 +230,13 @@ fn remove(kernel: &mut Kernel, path: &UserPath, flags: c_int) -> Outcome {
     let folder = kernel.changeable_folder(&place)?;
     let file = kernel.replaceable_file(node, is_for_folder)?;
     kernel.require_disk_for_name(FileOperation::Change, folder, &place.name)?;
+    let folder_flag = kernel.folder_flag(file);
+    if !is_for_folder {
+        kernel.tell_own_watchers(file, IN_ATTRIB);
+    }
     kernel.change_files(|files| files.store.remove(folder, &place.name));
-    kernel.files.forget_if_gone(file);
+    kernel.forget_if_gone(file);
+    kernel.tell_watchers_of_folder(folder, &place.name, IN_DELETE | folder_flag, 0);
     Ok(0)
 }
 
@@ -262,6 +275,9 @@ fn move_name(kernel: &mut Kernel, old: &UserPath, new: &UserPath, flags: c_int) 
     }
     let from = kernel.locate(old, LastLink::Keep)?;
     let to = kernel.locate(new, LastLink::Keep)?;
+    if kernel.file_system_of(from.folder) != kernel.file_system_of(to.folder) {
+        return Err(Errno::EXDEV.into());
+    }
     if !from.has_plain_name() {
         return Err(Errno::EBUSY.into());
     }
@@ -296,8 +312,16 @@ fn move_name(kernel: &mut Kernel, old: &UserPath, new: &UserPath, flags: c_int) 
     kernel.require_disk_for_name(FileOperation::Change, new_folder, &to.name)?;
     kernel
         .change_files(|files| files.store.rename((old_folder, &from.name), (new_folder, &to.name)));
+    let cookie = kernel.files.watchers.new_cookie();
+    let folder_flag = kernel.folder_flag(file);
+    kernel.tell_watchers_of_folder(old_folder, &from.name, IN_MOVED_FROM | folder_flag, cookie);
+    kernel.tell_watchers_of_folder(new_folder, &to.name, IN_MOVED_TO | folder_flag, cookie);
     if let Some(replaced) = replaced {
-        kernel.files.forget_if_gone(replaced);
+        kernel.tell_own_watchers(replaced, IN_ATTRIB | folder_flag);
+    }
+    kernel.tell_own_watchers(file, IN_MOVE_SELF);
+    if let Some(replaced) = replaced {
+        kernel.forget_if_gone(replaced);
     }
     Ok(0)
 }

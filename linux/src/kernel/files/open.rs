@@ -1,5 +1,6 @@
 //! Opens and closes files.
 
+use super::file_systems::MEMFD_PREFIX;
 use super::paths::{LastLink, Place, UserPath};
 use super::processes::Part;
 use super::tree::Node;
@@ -7,9 +8,11 @@ use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Outcome};
 use crate::kernel::io::{Object, ObjectId};
 use crate::kernel::tasks::Pid;
+use interregnum_core::FileOperation;
 use interregnum_files::{FileId, Kind, Name};
 use libc::*;
 use nix::errno::Errno;
+use std::collections::BTreeMap;
 
 /// The flags that count beside `O_PATH`.
 const PATH_FLAGS: c_int = O_PATH | O_CLOEXEC | O_DIRECTORY | O_NOFOLLOW;
@@ -18,12 +21,12 @@ const MAX_MEMFD_NAME_BYTES: usize = 250;
 
 pub(in crate::kernel) struct OpenFile {
     pub(super) node: Node,
-    /// It counts bytes, or the entries of a folder.
+    /// It counts bytes, except in a folder.
     pub(in crate::kernel) position: u64,
     /// The content of a file that the kernel makes up, as of the last read from its start.
     pub(super) text: Vec<u8>,
-    /// The entries of a folder with their inodes and types, as of the last read from its start.
-    pub(super) listing: Vec<(Name, u64, u32)>,
+    /// The names in a folder that the store does not have, by their positions, as of the last read from its start.
+    pub(super) listing: BTreeMap<u64, Name>,
     /// The failed syncs of its file that came before it was opened, or that it has reported.
     pub(super) known_failed_syncs: u64,
 }
@@ -145,7 +148,11 @@ fn prepare(kernel: &mut Kernel, place: &Place, node: Node, flags: c_int) -> Outc
     }
     match node {
         Node::Own(file) if flags & O_TRUNC != 0 && kind == S_IFREG => {
-            kernel.change_files(|files| files.resize(file, 0))
+            kernel.await_writer(file)?;
+            kernel.require_disk_for_file(FileOperation::Change, file)?;
+            kernel.change_files(|files| files.resize(file, 0))?;
+            kernel.tell_watchers(file, IN_MODIFY);
+            Ok(())
         }
         _ => Ok(()),
     }
@@ -159,7 +166,7 @@ pub(in crate::kernel) fn memfd_create(kernel: &mut Kernel, call: &mut Call) -> O
     }
     let name = match call.memory.read_text(name, MAX_MEMFD_NAME_BYTES) {
         Err(Errno::ENAMETOOLONG) => return Err(Errno::EINVAL.into()),
-        name => [b"memfd:".to_vec(), name?].concat(),
+        name => [MEMFD_PREFIX, &name?].concat(),
     };
     let file = kernel.change_files(|files| files.store.create_unnamed(&name, 0o777))?;
     let closing = if flags & MFD_CLOEXEC == 0 { 0 } else { O_CLOEXEC };
@@ -172,23 +179,31 @@ impl Kernel {
         if let Node::Own(file) = node {
             self.files.store.open(file);
             known_failed_syncs = self.files.store.inode(file).failed_sync_count;
+            if flags & O_PATH == 0 {
+                self.tell_watchers(file, IN_OPEN);
+            }
         }
         let file = OpenFile {
             node,
             position: 0,
             text: Vec::new(),
-            listing: Vec::new(),
+            listing: BTreeMap::new(),
             known_failed_syncs,
         };
         self.install(process, Object::File(file), flags)
     }
 
     /// Closes a file whose last descriptor is gone.
-    pub(in crate::kernel) fn close_file(&mut self, id: ObjectId, file: OpenFile) {
+    pub(in crate::kernel) fn close_file(&mut self, id: ObjectId, file: OpenFile, flags: c_int) {
         self.release_locks_of_object(id, file.node);
         if let Node::Own(file) = file.node {
+            match flags & (O_ACCMODE | O_PATH) {
+                O_WRONLY | O_RDWR => self.tell_watchers(file, IN_CLOSE_WRITE),
+                O_RDONLY => self.tell_watchers(file, IN_CLOSE_NOWRITE),
+                _ => {}
+            }
             self.files.store.close(file);
-            self.files.forget_if_gone(file);
+            self.forget_if_gone(file);
         }
     }
 
@@ -233,11 +248,19 @@ impl Kernel {
         self.require_access(node, X_OK)?;
         let file = match node {
             _ if self.type_of(node) != S_IFREG => return Err(Errno::EACCES.into()),
+            Node::Own(file) if self.is_open_for_writing(file) => return Err(Errno::ETXTBSY.into()),
             Node::Own(file) => self.change_files(|files| files.real_copy(file))?,
             Node::Real(id) => self.files.tree.real.entry(id).open()?,
             Node::Fixed(_) | Node::Process(..) => return Err(Errno::EACCES.into()),
         };
         Ok(Executable { path: String::from_utf8_lossy(&self.path_of(node)).into_owned(), file })
+    }
+
+    /// The descriptor that `memfd_create` returns does not count.
+    fn is_open_for_writing(&self, file: FileId) -> bool {
+        let mut writers = self.objects.all().filter(|(_, description)| description.is_writable());
+        self.files.store.inode(file).links > 0
+            && writers.any(|(id, _)| self.node_of(id) == Some(Node::Own(file)))
     }
 
     /// Creates the file of a Unix socket for `bind`, and returns its inode.

@@ -3,7 +3,7 @@
 use super::processes::Part;
 use super::tree::Node;
 use crate::kernel::Kernel;
-use crate::kernel::call::{Call, Outcome};
+use crate::kernel::call::{Call, Outcome, Stop};
 use crate::kernel::io::Object;
 use crate::kernel::tasks::Pid;
 use libc::*;
@@ -95,7 +95,15 @@ impl Kernel {
             Some(b'/') => Node::ROOT,
             Some(_) => self.start_of(path)?,
         };
-        self.walk(path.process, start, &path.text, last_link, &mut 0)
+        let real_name_count = self.files.tree.real.name_count;
+        let place = self.walk(path.process, start, &path.text, last_link, &mut 0);
+        if self.files.tree.real.name_count > real_name_count {
+            self.note_loading();
+        }
+        if matches!(place, Ok(Place { node: None, .. }) | Err(Stop::Code(Errno::ENOENT))) {
+            self.shortfalls.note_missing_file(&path.text);
+        }
+        place
     }
 
     fn start_of(&self, path: &UserPath) -> Outcome<Node> {
@@ -107,7 +115,9 @@ impl Kernel {
 
     pub(super) fn working_folder(&self, process: Pid) -> Outcome<Node> {
         let home = Node::Own(self.files.tree.home);
-        let folder = self.process(process).files.working_folder.unwrap_or(home);
+        // `/proc` also leads here for a process that has ended.
+        let process = self.processes.get(&process).ok_or(Errno::ENOENT)?;
+        let folder = process.files.working_folder.unwrap_or(home);
         if self.exists(folder) { Ok(folder) } else { Err(Errno::ENOENT.into()) }
     }
 
@@ -173,6 +183,7 @@ impl Kernel {
     fn jump_of(&self, node: Node) -> Outcome<Option<Node>> {
         match node {
             Node::Process(process, Part::Descriptor(number)) => {
+                self.processes.get(&process).ok_or(Errno::ENOENT)?;
                 self.node_of_descriptor(process, number).map(Some)
             }
             Node::Process(process, Part::WorkingFolder) => self.working_folder(process).map(Some),

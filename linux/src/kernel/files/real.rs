@@ -26,6 +26,8 @@ pub(super) struct RealFiles {
     entries: Vec<RealEntry>,
     /// The real path of each mount, and the path at which the node sees it.
     mounts: Vec<(PathBuf, String)>,
+    /// The number of different names that were looked up and remembered.
+    pub(super) name_count: usize,
 }
 
 pub(super) struct RealEntry {
@@ -107,6 +109,7 @@ impl RealFiles {
         let children = &mut self.entries[folder.0].children;
         if found.is_some() || children.len() < MAX_NAMES_FOR_MISSES {
             children.insert(name.into(), found);
+            self.name_count += 1;
         }
         found
     }

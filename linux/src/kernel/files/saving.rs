@@ -2,6 +2,7 @@
 
 use super::Files;
 use interregnum_files::{FileId, Kind};
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io;
@@ -14,6 +15,7 @@ impl Files {
     /// are empty.
     pub(crate) fn save(&self, folder: &Path) -> io::Result<()> {
         fs::create_dir_all(folder)?;
+        let mut first_paths = BTreeMap::new();
         let mut unvisited = vec![(FileId::ROOT, folder.to_owned())];
         while let Some((id, path)) = unvisited.pop() {
             for (name, file) in &self.store.inode(id).entries {
@@ -28,7 +30,13 @@ impl Files {
                         fs::create_dir(&inner)?;
                         unvisited.push((*file, inner));
                     }
-                    Kind::Regular => self.save_file(*file, &inner)?,
+                    Kind::Regular => match first_paths.get(file) {
+                        Some(first) => fs::hard_link(first, inner)?,
+                        None => {
+                            self.save_file(*file, &inner)?;
+                            first_paths.insert(*file, inner);
+                        }
+                    },
                     Kind::Link(target) => symlink(OsStr::from_bytes(target), inner)?,
                     Kind::Socket | Kind::Pipe => {}
                 }

@@ -1,5 +1,6 @@
 //! The calls that describe a file or the file system.
 
+use super::file_systems::{DISK, FileSystem};
 use super::fixed::{Device, FIXED_FILES, Source};
 use super::paths::{MAX_NAME_BYTES, UserPath};
 use super::processes::Part;
@@ -15,9 +16,6 @@ use nix::errno::Errno;
 
 const BLOCK_BYTES: u64 = 4096;
 const NANOS_PER_SECOND: i64 = 1_000_000_000;
-/// The minor numbers of the devices that hold the files. Their major number is 0.
-const OWN_DEVICE: u32 = 1;
-const OTHER_DEVICE: u32 = 2;
 /// The major number of `/dev/null` and its kin.
 const MEMORY_DEVICES: u32 = 1;
 const TERMINALS: u32 = 136;
@@ -25,7 +23,8 @@ const STAT_FLAGS: c_int =
     AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH | AT_NO_AUTOMOUNT | AT_STATX_SYNC_TYPE;
 
 pub(super) struct Status {
-    device: u32,
+    /// The major and the minor number of its file system.
+    device: [u32; 2],
     pub(super) inode: u64,
     pub(super) mode: u32,
     pub(super) links: u32,
@@ -34,6 +33,7 @@ pub(super) struct Status {
     used_bytes: u64,
     modified: WallTime,
     accessed: WallTime,
+    changed: WallTime,
     /// The major and the minor number of a device.
     special: [u32; 2],
 }
@@ -55,7 +55,8 @@ impl Kernel {
             Node::Real(id) => self.files.tree.real.entry(id).mode,
             Node::Fixed(index) => match FIXED_FILES[index].source {
                 Source::Device(_) => S_IFCHR | 0o666,
-                Source::Link(_) | Source::OwnProcess => S_IFLNK | 0o777,
+                Source::Disk => S_IFBLK | 0o660,
+                Source::Link(_) | Source::OwnProcess | Source::OwnThread => S_IFLNK | 0o777,
                 Source::Text(_) | Source::Made(_) | Source::RandomUuid => S_IFREG | 0o444,
             },
             Node::Process(process, Part::Object(number)) => {
@@ -89,7 +90,7 @@ impl Kernel {
 
     pub(super) fn status(&self, node: Node) -> Status {
         let mut status = Status {
-            device: OTHER_DEVICE,
+            device: self.file_system_of(node).device,
             inode: 0,
             mode: self.mode_of(node),
             links: 1,
@@ -98,6 +99,7 @@ impl Kernel {
             used_bytes: 0,
             modified: FIRST_TIME,
             accessed: FIRST_TIME,
+            changed: FIRST_TIME,
             special: [0, 0],
         };
         match node {
@@ -107,6 +109,7 @@ impl Kernel {
                 status.inode = entry.inode;
                 status.size = entry.size;
                 status.modified = entry.modified;
+                status.changed = entry.modified;
                 if !entry.is_folder() {
                     status.used_bytes = entry.size;
                 }
@@ -131,8 +134,7 @@ impl Kernel {
     /// A folder has one link, as on btrfs.
     fn describe_own(&self, id: FileId, status: &mut Status) {
         let inode = self.files.store.inode(id);
-        status.device = OWN_DEVICE;
-        status.inode = id.0;
+        status.inode = inode.number();
         status.links = inode.links;
         status.owner = USER;
         status.size = match &inode.attributes.kind {
@@ -142,6 +144,7 @@ impl Kernel {
         status.used_bytes = inode.content.used_bytes();
         status.modified = inode.attributes.modified;
         status.accessed = inode.attributes.accessed;
+        status.changed = inode.changed();
     }
 
     fn describe_fixed(&self, index: usize, status: &mut Status) {
@@ -151,6 +154,8 @@ impl Kernel {
             // For a terminal, glibc passes on each line at once. The SDK of Antithesis for C++ never flushes.
             let major = if device == Device::Assertions { TERMINALS } else { MEMORY_DEVICES };
             status.special = [major, device as u32];
+        } else if let Source::Disk = file.source {
+            status.special = DISK.device;
         } else if let Some(target) = file.link_target() {
             status.size = target.len() as u64;
         } else if file.path.starts_with("/etc/") {
@@ -158,6 +163,7 @@ impl Kernel {
             status.size = text.len() as u64;
             // Go reads `/etc/hosts` again only if its size or its time has changed.
             status.modified.0 += text.bytes().map(i64::from).sum::<i64>() * NANOS_PER_SECOND;
+            status.changed = status.modified;
         }
     }
 }
@@ -169,7 +175,8 @@ impl Status {
 
     /// Returns the words of a `struct stat`.
     fn as_stat(&self) -> Vec<u64> {
-        let mut words = vec![self.device.into(), self.inode, self.links.into()];
+        let mut words =
+            vec![makedev(self.device[0], self.device[1]), self.inode, self.links.into()];
         words.extend([pair(self.mode, self.owner), pair(self.owner, 0)]);
         words.extend([
             makedev(self.special[0], self.special[1]),
@@ -177,8 +184,7 @@ impl Status {
             BLOCK_BYTES,
             self.sectors(),
         ]);
-        words
-            .extend([self.accessed, self.modified, self.modified].into_iter().flat_map(time_words));
+        words.extend([self.accessed, self.modified, self.changed].into_iter().flat_map(time_words));
         words.resize(size_of::<stat>() / 8, 0);
         words
     }
@@ -190,9 +196,10 @@ impl Status {
         words.extend([self.inode, self.size, self.sectors(), 0]);
         let birth = WallTime(0);
         words.extend(
-            [self.accessed, birth, self.modified, self.modified].into_iter().flat_map(time_words),
+            [self.accessed, birth, self.changed, self.modified].into_iter().flat_map(time_words),
         );
-        words.extend([pair(self.special[0], self.special[1]), pair(0, self.device)]);
+        words
+            .extend([pair(self.special[0], self.special[1]), pair(self.device[0], self.device[1])]);
         words.resize(size_of::<statx>() / 8, 0);
         words
     }
@@ -344,25 +351,32 @@ fn read_link(
 pub(in crate::kernel) fn statfs(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let path = call.word(0);
     let buf = call.word(1);
-    kernel.find(&UserPath::of(call, path)?, 0)?;
-    describe_file_system(kernel, call, buf)
+    let node = kernel.find(&UserPath::of(call, path)?, 0)?;
+    describe_file_system(kernel, call, kernel.file_system_of(node), buf)
 }
 
 pub(in crate::kernel) fn fstatfs(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let fd = call.int(0);
     let buf = call.word(1);
-    kernel.object_id(call.process, fd)?;
-    describe_file_system(kernel, call, buf)
+    let node = kernel.node_of_descriptor(call.process, fd)?;
+    describe_file_system(kernel, call, kernel.file_system_of(node), buf)
 }
 
-fn describe_file_system(kernel: &Kernel, call: &Call, buf: usize) -> Outcome {
+fn describe_file_system(kernel: &Kernel, call: &Call, system: &FileSystem, buf: usize) -> Outcome {
     /// Without it, the C library looks for the flags in `/proc/mounts`.
     const FLAGS_ARE_VALID: u64 = 0x20;
     let store = &kernel.files.store;
-    let free_blocks = store.free_bytes() / BLOCK_BYTES;
-    let mut words = vec![EXT4_SUPER_MAGIC.cast_unsigned(), BLOCK_BYTES];
-    words.extend([CAPACITY_BYTES / BLOCK_BYTES, free_blocks, free_blocks]);
-    words.extend([MAX_FILES as u64, store.free_files() as u64, OWN_DEVICE.into()]);
+    // The files in memory take their space from the same store.
+    let has_files = matches!(system.magic, EXT4_SUPER_MAGIC | TMPFS_MAGIC);
+    let mut words = vec![system.magic.cast_unsigned(), BLOCK_BYTES];
+    if has_files {
+        let free_blocks = store.free_bytes() / BLOCK_BYTES;
+        words.extend([CAPACITY_BYTES / BLOCK_BYTES, free_blocks, free_blocks]);
+        words.extend([MAX_FILES as u64, store.free_files() as u64]);
+    } else {
+        words.extend([0; 5]);
+    }
+    words.push(makedev(system.device[0], system.device[1]));
     words.extend([MAX_NAME_BYTES as u64, BLOCK_BYTES, FLAGS_ARE_VALID | ST_NOATIME]);
     words.resize(size_of::<statfs>() / 8, 0);
     write_words(call, buf, &words)

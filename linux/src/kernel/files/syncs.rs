@@ -5,19 +5,29 @@ use super::tree::Node;
 use crate::kernel::call::{Call, Channel, OnSignal, Outcome, Stop};
 use crate::kernel::io::ObjectId;
 use crate::kernel::{Kernel, Output};
-use interregnum_core::{DiskError, DiskOutcome};
+use interregnum_core::{DiskError, DiskOutcome, Span};
 use interregnum_files::{FileId, MAX_FILE_BYTES, Record, SyncId, Ticket};
 use libc::*;
 use nix::errno::Errno;
 use std::collections::BTreeSet;
 use std::ops::Range;
+use syscalls::Sysno;
 
-/// A sector, a change of names and a length each count as one. So this allows 8 GiB.
-const MAX_CHANGES_PER_LIFE: usize = 1 << 24;
+/// A sector, a change of names and a length each count as one. So this allows 16 GiB.
+const MAX_CHANGES_PER_LIFE: usize = 1 << 25;
+/// Linux begins to write data back after 30 s. On ext4, it was durable within 30 s more.
+const WRITE_BACK_TIME: Span = Span::secs(60);
 
-/// A call that waits for the disk.
+/// The difference between `fsync` and `fdatasync`, or between `O_SYNC` and `O_DSYNC`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::kernel) enum SyncKind {
+    Whole,
+    DataOnly,
+}
+
+/// A call or an asynchronous request that waits for the disk.
 #[derive(Default)]
-pub(super) struct SyncWait {
+pub(in crate::kernel) struct SyncWait {
     pending: BTreeSet<SyncId>,
     /// The files whose earlier errors it reports, too.
     files: Vec<FileId>,
@@ -27,6 +37,26 @@ pub(super) struct SyncWait {
     ignores_errors: bool,
     /// The result of the call if all goes well.
     result: usize,
+}
+
+impl SyncWait {
+    /// Returns the wait of a call that is complete.
+    pub(in crate::kernel) fn over(result: usize) -> Self {
+        Self { result, ..Self::default() }
+    }
+
+    pub(in crate::kernel) fn is_over(&self) -> bool {
+        self.pending.is_empty()
+    }
+
+    /// Returns true if this sync was the last one that it has waited for.
+    pub(in crate::kernel) fn ends_with(&mut self, sync: SyncId, error: Option<DiskError>) -> bool {
+        if !self.pending.remove(&sync) {
+            return false;
+        }
+        self.error = self.error.or(error);
+        self.is_over()
+    }
 }
 
 impl Kernel {
@@ -39,40 +69,73 @@ impl Kernel {
         let error = self.change_files(|files| files.store.end_sync(ticket.number, reported));
         let mut finished = Vec::new();
         for (thread, wait) in &mut self.files.sync_waits {
-            if wait.pending.remove(&ticket.number) {
-                wait.error = wait.error.or(error);
-                if wait.pending.is_empty() {
-                    finished.push(*thread);
-                }
+            if wait.ends_with(ticket.number, error) {
+                finished.push(*thread);
             }
         }
         for thread in finished {
             self.wake(Channel::Sync(thread));
         }
+        self.complete_requests(ticket.number, error);
     }
 
-    /// Makes a call wait until these parts of files are durable, and then return `result`.
-    pub(super) fn sync_files(
+    /// Begins to make these parts of files durable. The wait ends with `result` if all goes well.
+    pub(super) fn begin_syncs(
         &mut self,
-        call: &Call,
         object: Option<ObjectId>,
         parts: Vec<(FileId, Range<u64>)>,
+        kind: SyncKind,
         result: usize,
-    ) -> Outcome {
+    ) -> SyncWait {
         let mut pending = BTreeSet::new();
         let mut files = Vec::new();
         for (file, range) in parts {
-            pending.extend(self.change_files(|files| files.store.sync_range(file, range)));
+            pending.extend(self.change_files(|files| match kind {
+                SyncKind::Whole => files.store.sync_range(file, range),
+                SyncKind::DataOnly => files.store.sync_data(file, range),
+            }));
             files.push(file);
         }
-        self.wait_for_disk(call, SyncWait { pending, files, object, result, ..SyncWait::default() })
+        SyncWait { pending, files, object, result, ..SyncWait::default() }
     }
 
-    /// Ends a call that has changed data with `result`. As on Linux, it first waits if much is being written back.
-    pub(super) fn finish_change(&mut self, call: &Call, result: usize) -> Outcome {
+    pub(in crate::kernel) fn begin_sync_of_object(
+        &mut self,
+        id: ObjectId,
+        kind: SyncKind,
+    ) -> Outcome<SyncWait> {
+        match self.node_of(id) {
+            Some(Node::Own(file)) => {
+                self.change_files(|files| files.absorb(file, 0..MAX_FILE_BYTES))?;
+                Ok(self.begin_syncs(Some(id), vec![(file, 0..MAX_FILE_BYTES)], kind, 0))
+            }
+            Some(Node::Real(_)) => Ok(SyncWait::over(0)),
+            _ => Err(Errno::EINVAL.into()),
+        }
+    }
+
+    /// Returns the wait of a call that has changed data. As on Linux, it waits if much is being written back.
+    pub(super) fn wait_for_write_back(&self, result: usize) -> SyncWait {
         let pending = self.files.store.pending_write_back();
-        let wait = SyncWait { pending, ignores_errors: true, result, ..SyncWait::default() };
-        self.wait_for_disk(call, wait)
+        SyncWait { pending, ignores_errors: true, result, ..SyncWait::default() }
+    }
+
+    pub(in crate::kernel) fn plan_write_back(&mut self) {
+        if self.files.writes_back && self.files.write_back_at.is_none() {
+            self.files.write_back_at = Some(self.now().after(WRITE_BACK_TIME));
+        }
+    }
+
+    /// Begins to make all changes durable if the oldest one is due.
+    pub(in crate::kernel) fn write_back_if_due(&mut self) {
+        if self.files.write_back_at.is_some_and(|at| at <= self.now()) {
+            sync_all(self);
+            self.files.write_back_at = None;
+            // Nothing tells when a program changes a mapped file.
+            if !self.files.mirrors.is_empty() {
+                self.plan_write_back();
+            }
+        }
     }
 
     /// Returns the outcome of a call that has begun a sync in an earlier attempt.
@@ -82,10 +145,10 @@ impl Kernel {
         if call.has_waited { Some(self.wait_for_disk(call, wait)) } else { None }
     }
 
-    fn wait_for_disk(&mut self, call: &Call, mut wait: SyncWait) -> Outcome {
+    pub(super) fn wait_for_disk(&mut self, call: &Call, wait: SyncWait) -> Outcome {
         if self.files.store.change_count() > MAX_CHANGES_PER_LIFE {
             return Err(Stop::Unsupported(format!(
-                "changes more than {MAX_CHANGES_PER_LIFE} sectors of files in one life, which is the limit"
+                "changes more than {MAX_CHANGES_PER_LIFE} sectors, names and lengths of files in one life, which is the limit"
             )));
         }
         if !wait.pending.is_empty() {
@@ -95,6 +158,11 @@ impl Kernel {
             self.files.sync_waits.insert(call.thread, wait);
             return Err(Stop::Wait(vec![Channel::Sync(call.thread)], OnSignal::Continues));
         }
+        self.result_of_wait(wait)
+    }
+
+    /// Returns the result of a wait that is over.
+    pub(in crate::kernel) fn result_of_wait(&mut self, mut wait: SyncWait) -> Outcome {
         let first_file = wait.files.first().copied();
         for file in wait.files {
             wait.error = wait.error.or(self.files.store.take_error(file));
@@ -125,14 +193,9 @@ pub(in crate::kernel) fn fsync(kernel: &mut Kernel, call: &mut Call) -> Outcome 
         return outcome;
     }
     let id = kernel.usable_object(call, fd)?;
-    match kernel.node_of(id) {
-        Some(Node::Own(file)) => {
-            kernel.change_files(|files| files.absorb(file, 0..MAX_FILE_BYTES))?;
-            kernel.sync_files(call, Some(id), vec![(file, 0..MAX_FILE_BYTES)], 0)
-        }
-        Some(Node::Real(_)) => Ok(0),
-        _ => Err(Errno::EINVAL.into()),
-    }
+    let kind = if call.number == Sysno::fsync { SyncKind::Whole } else { SyncKind::DataOnly };
+    let wait = kernel.begin_sync_of_object(id, kind)?;
+    kernel.wait_for_disk(call, wait)
 }
 
 pub(in crate::kernel) fn sync(kernel: &mut Kernel, call: &mut Call) -> Outcome {

@@ -2,19 +2,24 @@
 
 use super::fixed::{Device, FIXED_FILES, Source};
 use super::paths::UserPath;
+use super::syncs::{SyncKind, SyncWait};
 use super::tree::Node;
 use super::{real_failure, within_home};
-use crate::kernel::call::{Call, Outcome};
+use crate::kernel::call::{Call, Channel, OnSignal, Outcome, Stop};
 use crate::kernel::io::ObjectId;
+use crate::kernel::tasks::Tid;
 use crate::kernel::{Kernel, Output};
-use interregnum_core::{Activity, DiskError, FileActivity, FileOperation};
+use interregnum_core::{Activity, DiskError, FileActivity, FileOperation, Span};
 use interregnum_files::{FileId, MAX_FILE_BYTES, SECTOR_BYTES, index};
 use libc::*;
 use nix::errno::Errno;
 use std::os::unix::fs::FileExt;
+use syscalls::Sysno;
 
 /// Linux also returns fewer random bytes than a large read asks for, if a signal arrives.
 const MAX_RANDOM_BYTES: usize = 1 << 20;
+/// The time between two parts of a large write.
+const PART_TIME: Span = Span::micros(100);
 
 pub(super) fn device_of(node: Node) -> Option<Device> {
     match node {
@@ -58,7 +63,6 @@ impl Kernel {
     /// Reads at most `room` bytes at the offset, or at the position of the object.
     pub(in crate::kernel) fn read_file(
         &mut self,
-        _: &mut Call,
         id: ObjectId,
         room: usize,
         offset: Option<u64>,
@@ -83,6 +87,7 @@ impl Kernel {
                 if !bytes.is_empty() {
                     let read = entry.open()?.read_exact_at(&mut bytes, start);
                     read.map_err(|error| real_failure("read a file that has changed", error))?;
+                    self.note_loading();
                 }
                 bytes
             }
@@ -111,6 +116,7 @@ impl Kernel {
             let operation = FileActivity::Read { offset: start, bytes: bytes.clone() };
             self.outputs.push(Output::Activity(Activity::File { path, operation }));
         }
+        self.tell_watchers(file, IN_ACCESS);
         Ok(bytes)
     }
 
@@ -158,55 +164,151 @@ impl Kernel {
         if let Some(outcome) = self.resume_sync(call) {
             return outcome;
         }
+        call.deadline = None;
+        let wait = self.begin_write(call, id, bytes, buffers, offset, flags)?;
+        // Others could not tell that the write is unfinished while its first part waits, so the next part waits instead.
+        let has_next_part = buffers.iter().map(|[_, length]| length).sum::<usize>() > bytes.len();
+        if call.moved_bytes == 0 && has_next_part && self.sync_after_write(id, flags).is_none() {
+            return self.result_of_wait(wait);
+        }
+        self.wait_for_disk(call, wait)
+    }
+
+    /// Waits while another thread is within a write to this file. As on ext4, changes of one file do not overlap in time.
+    pub(in crate::kernel) fn await_writer(&self, file: FileId) -> Outcome<()> {
+        match self.files.writers.get(&file) {
+            Some(writer) if self.is_within_write(*writer) => {
+                Err(Stop::Wait(vec![Channel::Holder(*writer)], OnSignal::Continues))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Lets other threads run between two parts of a write. They can read the file, and can kill the writer.
+    pub(in crate::kernel) fn pause_write(&mut self, call: &mut Call, id: ObjectId) -> Stop {
+        if let Some(file) = self.own_regular_file(id) {
+            let mut writers = std::mem::take(&mut self.files.writers);
+            writers.retain(|_, writer| self.is_within_write(*writer));
+            writers.insert(file, call.thread);
+            self.files.writers = writers;
+        }
+        call.deadline = Some(self.now().after(PART_TIME));
+        Stop::Wait(Vec::new(), OnSignal::Continues)
+    }
+
+    /// Returns true if a thread waits between two parts of a write. The thread whose call is being handled does not wait.
+    pub(in crate::kernel) fn is_within_write(&self, id: Tid) -> bool {
+        let call = self.threads.get(&id).and_then(|thread| thread.call.as_ref());
+        call.is_some_and(|call| call.moved_bytes > 0) && self.holds_file(id)
+    }
+
+    /// Returns the sync that must follow a write with these flags of `pwritev2`.
+    pub(in crate::kernel) fn sync_after_write(
+        &self,
+        id: ObjectId,
+        flags: c_int,
+    ) -> Option<SyncKind> {
+        let open_flags = self.description(id).flags;
+        if open_flags & O_SYNC == O_SYNC || flags & RWF_SYNC != 0 {
+            Some(SyncKind::Whole)
+        } else if open_flags & O_DSYNC != 0 || flags & RWF_DSYNC != 0 {
+            Some(SyncKind::DataOnly)
+        } else {
+            None
+        }
+    }
+
+    /// Like [`Self::write_file`], but returns the wait for the disk to the caller.
+    pub(in crate::kernel) fn begin_write(
+        &mut self,
+        call: &Call,
+        id: ObjectId,
+        bytes: &[u8],
+        buffers: &[[usize; 2]],
+        offset: Option<u64>,
+        flags: c_int,
+    ) -> Outcome<SyncWait> {
         let Some(file) = self.own_regular_file(id) else {
-            return match self.node_of(id).and_then(device_of) {
-                Some(Device::Full) => Err(Errno::ENOSPC.into()),
-                Some(Device::Assertions) => {
-                    let thread = call.thread.0;
-                    self.outputs.push(Output::Asserted { thread, bytes: bytes.to_vec() });
-                    Ok(bytes.len())
-                }
-                Some(_) => Ok(bytes.len()),
-                None => Err(Errno::EBADF.into()),
-            };
+            return self.write_special_file(call, id, bytes).map(SyncWait::over);
         };
         if bytes.is_empty() {
-            return Ok(0);
+            return Ok(SyncWait::over(0));
         }
+        self.await_writer(file)?;
         let open_flags = self.description(id).flags;
         let mut start = offset.unwrap_or(self.open_file_mut(id).position);
         // As on Linux, this holds even for a write with an offset.
         if (open_flags & O_APPEND != 0 && flags & RWF_NOAPPEND == 0) || flags & RWF_APPEND != 0 {
             start = self.files.store.inode(file).content.length();
         }
-        let fitting = index(MAX_FILE_BYTES.saturating_sub(start)).min(bytes.len());
-        if fitting == 0 {
-            return Err(Errno::EFBIG.into());
+        let max_length = self.process(call.process).max_file_bytes().min(MAX_FILE_BYTES);
+        // A write that reaches the limit in a later part is short, and raises no signal.
+        if start >= max_length && call.moved_bytes > 0 && call.number != Sysno::io_submit {
+            return Ok(SyncWait::over(0));
         }
+        self.require_allowed_length(call, start.saturating_add(1))?;
+        let fitting = index(max_length - start).min(bytes.len());
         self.require_alignment(id, start, buffers)?;
         let count = self.write_own_file(file, start, &bytes[..fitting])?;
+        self.tell_watchers(file, IN_MODIFY);
+        let end = start + count as u64;
         if offset.is_none() {
-            self.open_file_mut(id).position = start + count as u64;
+            self.open_file_mut(id).position = end;
         }
-        // `O_SYNC` includes `O_DSYNC`.
-        if open_flags & O_DSYNC != 0 || flags & (RWF_DSYNC | RWF_SYNC) != 0 {
-            return self.sync_files(
-                call,
-                Some(id),
-                vec![(file, start..start + count as u64)],
-                count,
-            );
+        Ok(match self.sync_after_write(id, flags) {
+            Some(kind) => self.begin_syncs(Some(id), vec![(file, start..end)], kind, count),
+            None => self.wait_for_write_back(count),
+        })
+    }
+
+    fn write_special_file(&mut self, call: &Call, id: ObjectId, bytes: &[u8]) -> Outcome {
+        let node = self.node_of(id).ok_or(Errno::EBADF)?;
+        if let Node::Process(process, part) = node {
+            return self.write_part(process, part, bytes);
         }
-        self.finish_change(call, count)
+        match device_of(node).ok_or(Errno::EBADF)? {
+            Device::Full => return Err(Errno::ENOSPC.into()),
+            Device::Assertions => {
+                let thread = call.thread.0;
+                self.outputs.push(Output::Asserted { thread, bytes: bytes.to_vec() });
+            }
+            _ => {}
+        }
+        Ok(bytes.len())
+    }
+
+    /// Fails if a file of this length would be above `RLIMIT_FSIZE`, or above the limit of the file system.
+    fn require_allowed_length(&mut self, call: &Call, length: u64) -> Outcome<()> {
+        if length > self.process(call.process).max_file_bytes() {
+            self.raise(call, SIGXFSZ);
+        } else if length <= MAX_FILE_BYTES {
+            return Ok(());
+        }
+        Err(Errno::EFBIG.into())
     }
 
     fn resize_file(&mut self, call: &Call, file: FileId, length: u64) -> Outcome {
-        if length > MAX_FILE_BYTES {
-            return Err(Errno::EFBIG.into());
+        self.await_writer(file)?;
+        if length > self.files.store.inode(file).content.length() {
+            self.require_allowed_length(call, length)?;
         }
         self.require_disk_for_file(FileOperation::Change, file)?;
         self.change_files(|files| files.resize(file, length))?;
-        self.finish_change(call, 0)
+        self.tell_watchers(file, IN_MODIFY);
+        self.wait_for_disk(call, self.wait_for_write_back(0))
+    }
+
+    /// Answers `SEEK_DATA` or `SEEK_HOLE` for an offset before the end. Only own files have holes.
+    fn seek_data_or_hole(&mut self, node: Node, offset: u64, whence: c_int) -> Outcome<u64> {
+        let Node::Own(file) = node else {
+            return Ok(if whence == SEEK_DATA { offset } else { self.status(node).size });
+        };
+        self.change_files(|files| files.absorb(file, offset..MAX_FILE_BYTES))?;
+        let content = &self.files.store.inode(file).content;
+        if whence == SEEK_HOLE {
+            return Ok(content.next_hole(offset));
+        }
+        Ok(content.next_data(offset).ok_or(Errno::ENXIO)?)
     }
 }
 
@@ -215,7 +317,6 @@ fn non_negative(value: i64) -> Outcome<u64> {
     Ok(u64::try_from(value).map_err(|_| Errno::EINVAL)?)
 }
 
-/// Like a file system without support for holes, this reports the whole file as data.
 pub(in crate::kernel) fn lseek(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let fd = call.int(0);
     let offset = call.long(1);
@@ -229,14 +330,16 @@ pub(in crate::kernel) fn lseek(kernel: &mut Kernel, call: &mut Call) -> Outcome 
         return Ok(0);
     }
     let size = kernel.status(node).size;
-    let file = kernel.open_file_mut(id);
     let target = match whence {
         SEEK_DATA | SEEK_HOLE if offset.cast_unsigned() >= size => return Err(Errno::ENXIO.into()),
-        SEEK_HOLE => Some(size),
-        SEEK_CUR => file.position.checked_add_signed(offset),
+        SEEK_DATA | SEEK_HOLE => {
+            Some(kernel.seek_data_or_hole(node, offset.cast_unsigned(), whence)?)
+        }
+        SEEK_CUR => kernel.open_file_mut(id).position.checked_add_signed(offset),
         SEEK_END => size.checked_add_signed(offset),
         _ => u64::try_from(offset).ok(),
     };
+    let file = kernel.open_file_mut(id);
     file.position =
         target.filter(|position| i64::try_from(*position).is_ok()).ok_or(Errno::EINVAL)?;
     Ok(index(file.position))
@@ -300,8 +403,9 @@ pub(in crate::kernel) fn fallocate(kernel: &mut Kernel, call: &mut Call) -> Outc
     }
     let error = if kernel.type_and_inode(id).0 == S_IFIFO { Errno::ESPIPE } else { Errno::ENODEV };
     let file = kernel.own_regular_file(id).ok_or(error)?;
-    if end > MAX_FILE_BYTES {
-        return Err(Errno::EFBIG.into());
+    kernel.await_writer(file)?;
+    if end > kernel.files.store.inode(file).content.length() {
+        kernel.require_allowed_length(call, end)?;
     }
     let needs_space = action != FALLOC_FL_PUNCH_HOLE
         && kernel.files.store.inode(file).content.needs_space(start..end);
@@ -309,6 +413,7 @@ pub(in crate::kernel) fn fallocate(kernel: &mut Kernel, call: &mut Call) -> Outc
         if needs_space { FileOperation::Grow } else { FileOperation::Change },
         file,
     )?;
+    kernel.tell_watchers(file, IN_MODIFY);
     kernel.change_files(|files| {
         if action != FALLOC_FL_PUNCH_HOLE {
             files.store.reserve(file, start..end)?;

@@ -2,6 +2,7 @@
 //!
 //! Own folders form its trunk. Real and fixed files are attached to them, and an own file hides whatever lies beneath its name.
 
+use super::file_systems::FileSystem;
 use super::fixed::FIXED_FILES;
 use super::processes::Part;
 use super::real::{RealFiles, RealId};
@@ -36,6 +37,7 @@ pub(super) struct Tree {
     pub(super) read_only: BTreeSet<FileId>,
     /// The folders that a power failure empties.
     pub(super) volatile: Vec<FileId>,
+    pub(super) mount_points: LiteMap<FileId, &'static FileSystem>,
     pub(super) home: FileId,
     /// The folder `/proc`.
     pub(super) processes: FileId,
@@ -49,6 +51,7 @@ impl Tree {
             covered: LiteMap::new(),
             read_only: BTreeSet::new(),
             volatile: Vec::new(),
+            mount_points: LiteMap::new(),
             home: FileId::ROOT,
             processes: FileId::ROOT,
         }
@@ -65,7 +68,7 @@ impl Tree {
     /// Returns true if a folder cannot be removed or renamed, like a mount point.
     pub(super) fn is_pinned(&self, folder: FileId) -> bool {
         folder == self.home
-            || self.volatile.contains(&folder)
+            || self.mount_points.contains_key(&folder)
             || self.attached.contains_key(&folder)
             || self.covered.contains_key(&folder)
     }
@@ -91,13 +94,12 @@ impl Kernel {
         }
     }
 
-    /// Returns the content of a folder, sorted by name.
-    pub(super) fn children(&mut self, folder: Node) -> Vec<(Name, Node)> {
+    /// Returns the names in a folder that the store does not have.
+    pub(super) fn names_beneath(&self, folder: Node) -> BTreeSet<Name> {
         let tree = &self.files.tree;
         let mut names = BTreeSet::new();
         match folder {
             Node::Own(id) => {
-                names.extend(self.files.store.inode(id).entries.keys().cloned());
                 if let Some(attached) = tree.attached.get(&id) {
                     names.extend(attached.keys().cloned());
                 }
@@ -117,13 +119,7 @@ impl Kernel {
                 );
             }
         }
-        let mut children = Vec::new();
-        for name in names {
-            if let Some(node) = self.find_child(folder, &name) {
-                children.push((name, node));
-            }
-        }
-        children
+        names
     }
 
     /// Returns the target of `..`, unless it has been removed.
@@ -168,7 +164,7 @@ impl Kernel {
                 _ => None,
             },
             Node::Real(id) => self.files.tree.real.entry(id).link_target.clone(),
-            Node::Fixed(index) => FIXED_FILES[index].link_target_for(reader),
+            Node::Fixed(index) => FIXED_FILES[index].link_target_for(reader, self.running_thread()),
             Node::Process(process, part) => self.target_of_part(process, part).map(Name::from),
         }
     }

@@ -49,6 +49,8 @@ pub(in crate::kernel) fn fcntl(kernel: &mut Kernel, call: &mut Call) -> Outcome 
             kernel.control_file(call, id, cmd, argp)
         }
         F_SETOWN => set_owner(kernel, id, arg),
+        // As with `flock`, a lock on anything but a file is always granted.
+        F_SETLK | F_SETLKW | F_OFD_SETLK | F_OFD_SETLKW => Ok(0),
         _ => Err(Errno::EINVAL.into()),
     }
 }
@@ -145,6 +147,7 @@ fn unread_bytes(kernel: &mut Kernel, id: ObjectId) -> Outcome {
         Object::Pipe(pipe) => Ok(kernel.objects.pipes[pipe].unread_bytes()),
         Object::Internet(socket) => Ok(kernel.net.readable_bytes(*socket)?),
         Object::Unix(socket) => socket.unread_bytes(),
+        Object::Inotify(inotify) => Ok(inotify.unread_bytes()),
         _ => Err(Errno::ENOTTY.into()),
     }
 }

@@ -67,7 +67,7 @@ pub(in crate::kernel) fn sendfile(kernel: &mut Kernel, call: &mut Call) -> Outco
     let length = count.min(MAX_FILE_BYTES);
     while call.moved_bytes < length && !kernel.keeps_error_for_next_call(call, output) {
         let room = CHUNK_BYTES.min(length - call.moved_bytes);
-        let bytes = match kernel.read_file(call, input, room, Some(source.offset)) {
+        let bytes = match kernel.read_file(input, room, Some(source.offset)) {
             Ok(bytes) if bytes.is_empty() => break,
             Ok(bytes) => bytes,
             Err(error) => return partial_result(call, error),
@@ -126,8 +126,7 @@ fn copy_between_files(
     target: &mut Cursor,
     length: usize,
 ) -> Outcome {
-    let bytes =
-        kernel.read_file(call, source.id, length.min(MAX_FILE_BYTES), Some(source.offset))?;
+    let bytes = kernel.read_file(source.id, length.min(MAX_FILE_BYTES), Some(source.offset))?;
     // The buffer of the kernel is aligned, and the end of the source need not be.
     let buffers = [[0, bytes.len()]];
     if bytes.len() == length {

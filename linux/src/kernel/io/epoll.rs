@@ -182,7 +182,7 @@ fn wait(
     let ready = kernel.ready_watches(call.thread, id, room);
     if ready.is_empty() && !kernel.has_timed_out(call, timeout) {
         kernel.hold_object(call, id);
-        return Err(Stop::Wait(vec![Channel::Object(id)], OnSignal::Fails));
+        return Err(Stop::Wait(vec![Channel::Object(id)], OnSignal::FailsAlsoAfterStop));
     }
     let reports: Vec<Event> = ready.iter().map(|(_, event)| *event).collect();
     call.memory.write_bytes(events, bytemuck::cast_slice(&reports))?;

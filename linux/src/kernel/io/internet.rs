@@ -4,11 +4,17 @@ use super::sockets::family_of;
 use super::transfers::{Delivery, Envelope};
 use super::{Object, ObjectId};
 use crate::kernel::call::Outcome;
-use crate::kernel::{Kernel, Output};
+use crate::kernel::{Kernel, Output, time};
 use crate::{Outbound, Protocol, decode_address, encode_address};
+use interregnum_net::encode_control;
 use libc::*;
 use nix::errno::Errno;
 use std::net::SocketAddr;
+
+/// The most bytes of a TCP segment on Ethernet.
+const SEGMENT_BYTES: usize = 1448;
+/// The seed chooses one of these for each life. Of the writes that a real network could split, one in so many is split.
+pub(in crate::kernel) const WRITES_PER_SPLIT: [u64; 3] = [2, 4, 32];
 
 impl Kernel {
     pub(super) fn create_internet_socket(
@@ -63,10 +69,32 @@ impl Kernel {
         let mut message = Outbound::new(&parts);
         message.control = &envelope.control;
         message.flags = envelope.flags;
-        if !envelope.to.is_empty() && self.net.protocol(socket) == Some(Protocol::Udp) {
+        if self.net.protocol(socket) == Some(Protocol::Tcp) {
+            message.max_bytes = self.bytes_of_next_packet(socket, bytes.len());
+        } else if !envelope.to.is_empty() {
             message.to = Some(self.destination(&envelope.to)?);
         }
         Ok(self.net.send(socket, &message)?)
+    }
+
+    /// The seed may cut a write where a segment could end. The rest then travels in a packet of its own, so the receiver may read
+    /// the two parts apart.
+    fn bytes_of_next_packet(&mut self, socket: c_int, length: usize) -> usize {
+        // Linux fills up the last segment of the writes that are still in its queue.
+        let queued = self.net.unacknowledged_bytes(socket).unwrap_or(0) % SEGMENT_BYTES;
+        let boundaries = (queued + length).saturating_sub(1) / SEGMENT_BYTES;
+        if boundaries == 0 || !self.chooses_to_split(socket) {
+            return length;
+        }
+        let segments = 1 + self.rng.index(boundaries).unwrap_or(0);
+        segments * SEGMENT_BYTES - queued
+    }
+
+    /// Loopback has segments of 64 KiB, so only connections to other nodes are split.
+    pub(super) fn chooses_to_split(&mut self, socket: c_int) -> bool {
+        let peer = self.net.peer_address(socket);
+        peer.is_ok_and(|peer| !self.net.hosts.is_own_address(peer.ip().to_canonical()))
+            && self.rng.word().is_multiple_of(self.writes_per_split)
     }
 
     pub(super) fn receive_from_network(
@@ -75,7 +103,10 @@ impl Kernel {
         room: usize,
         flags: c_int,
     ) -> Outcome<Delivery> {
-        let message = self.net.receive(socket, room, flags)?;
+        let mut message = self.net.receive(socket, room, flags)?;
+        if message.from.is_some() {
+            message.control.splice(..0, self.timestamp_for(socket));
+        }
         Ok(Delivery {
             bytes: message.bytes,
             count: message.count,
@@ -84,6 +115,20 @@ impl Kernel {
             control: message.control,
             rights: Vec::new(),
         })
+    }
+
+    /// Returns the control message with the time of a datagram, if the socket has asked for it. That is the time of the read.
+    fn timestamp_for(&self, socket: c_int) -> Option<Vec<u8>> {
+        let options = self.net.options(socket)?;
+        let now = self.read_clock(CLOCK_REALTIME).ok()?;
+        let (name, time) = if options.is_on((SOL_SOCKET, SO_TIMESTAMPNS)) {
+            (SO_TIMESTAMPNS, time::timespec(now))
+        } else if options.is_on((SOL_SOCKET, SO_TIMESTAMP)) {
+            (SO_TIMESTAMP, time::timeval(now))
+        } else {
+            return None;
+        };
+        Some(encode_control(SOL_SOCKET, name, &[bytemuck::bytes_of(&time)]))
     }
 
     /// Decodes the address of a receiver. Real servers try to reach the outside, such as for telemetry, and do without it.

@@ -1,5 +1,6 @@
 //! Descriptors, and all objects behind them except files.
 
+pub(super) mod asynchronous;
 mod buffers;
 pub(super) mod control;
 pub(super) mod copies;
@@ -16,10 +17,13 @@ pub(super) mod pipes;
 pub(super) mod poll;
 mod readiness;
 pub(super) mod signalfd;
+mod socket_lists;
 pub(super) mod sockets;
 pub(super) mod timerfd;
 pub(super) mod transfers;
 mod unix;
 
+pub(super) use asynchronous::AsyncIo;
 pub(super) use descriptors::DescriptorTable;
+pub(super) use internet::WRITES_PER_SPLIT;
 pub(super) use objects::{Object, ObjectId, Objects};

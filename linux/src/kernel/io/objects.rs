@@ -6,8 +6,8 @@ use super::netlink::Netlink;
 use super::pipes::Pipe;
 use super::timerfd::Timer;
 use super::unix::{UnixName, UnixSocket};
-use crate::kernel::call::{Call, Outcome};
-use crate::kernel::files::OpenFile;
+use crate::kernel::call::{Call, Channel, Outcome};
+use crate::kernel::files::{Inotify, OpenFile};
 use crate::kernel::tasks::{Pid, SignalSet, Tid};
 use crate::kernel::{Kernel, Output};
 use libc::*;
@@ -25,6 +25,10 @@ const SHARED_INODE: u64 = 1;
 /// The name of an open file description. It is never used again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::kernel) struct ObjectId(pub(super) u64);
+
+impl ObjectId {
+    pub(in crate::kernel) const LOWEST: Self = Self(0);
+}
 
 #[derive(Default)]
 pub(in crate::kernel) struct Objects {
@@ -56,6 +60,7 @@ pub(in crate::kernel) enum Object {
     Epoll(Epoll),
     Counter(Counter),
     Timer(Timer),
+    Inotify(Inotify),
     /// A `signalfd` for these signals.
     Signals(SignalSet),
 }
@@ -91,6 +96,10 @@ impl Objects {
     /// Returns the name that the next object gets.
     pub(super) const fn next_id(&self) -> ObjectId {
         ObjectId(self.created_count + 1)
+    }
+
+    pub(in crate::kernel) fn all(&self) -> impl Iterator<Item = (ObjectId, &Description)> {
+        self.open.iter().map(|(id, description)| (*id, description))
     }
 
     pub(super) fn is_open(&self, id: ObjectId) -> bool {
@@ -166,7 +175,8 @@ impl Kernel {
         }
         let Some(description) = self.objects.open.remove(&id) else { return Vec::new() };
         match description.object {
-            Object::File(file) => self.close_file(id, file),
+            Object::File(file) => self.close_file(id, file, description.flags),
+            Object::Inotify(inotify) => self.close_inotify(id, inotify),
             Object::Pipe(pipe) => self.close_end_of_pipe(pipe, id),
             Object::Internet(socket) => self.net.close(socket),
             Object::Unix(socket) => return self.close_unix_socket(id, socket),
@@ -194,6 +204,11 @@ impl Kernel {
         if call.has_waited { self.objects.held.get(&call.thread).copied() } else { None }
     }
 
+    /// Returns true if the call of this thread waits with a file.
+    pub(in crate::kernel) fn holds_file(&self, thread: Tid) -> bool {
+        self.objects.held.get(&thread).is_some_and(|id| matches!(self.object(*id), Object::File(_)))
+    }
+
     /// Keeps the object of a call open until [`Self::release_object_of`].
     pub(in crate::kernel) fn hold_object(&mut self, call: &Call, id: ObjectId) {
         self.retain_object(id);
@@ -206,6 +221,7 @@ impl Kernel {
     pub(in crate::kernel) fn release_object_of(&mut self, thread: Tid) {
         if let Some(id) = self.objects.held.remove(&thread) {
             self.release_object(id);
+            self.wake(Channel::Holder(thread));
         }
     }
 }

@@ -3,7 +3,7 @@
 use super::{Object, ObjectId};
 use crate::kernel::call::{Call, Outcome};
 use crate::kernel::{Kernel, Output};
-use crate::{Error, Network, OptionName, Protocol};
+use crate::{Error, Network, OptionName};
 use interregnum_net::Options;
 use libc::*;
 use nix::errno::Errno;
@@ -14,10 +14,8 @@ const MAX_VALUE_BYTES: usize = 256;
 const TCP_INFO_BYTES: usize = 232;
 
 /// A program that has set one of these would wait for messages that never come, or rely on encryption that does not happen.
-const REFUSED: [OptionName; 6] = [
+const REFUSED: [OptionName; 4] = [
     (SOL_SOCKET, SO_ZEROCOPY),
-    (SOL_SOCKET, SO_TIMESTAMP),
-    (SOL_SOCKET, SO_TIMESTAMPNS),
     (SOL_SOCKET, SO_TIMESTAMPING),
     (IPPROTO_TCP, TCP_INQ),
     (IPPROTO_TCP, TCP_ULP),
@@ -68,14 +66,18 @@ pub(in crate::kernel) fn getsockopt(kernel: &mut Kernel, call: &mut Call) -> Out
     Ok(0)
 }
 
-/// Some servers cannot do without `TCP_INFO`. It has the state of the connection, and zeros for all measurements.
+/// Adds two options of TCP that some servers cannot do without. `TCP_INFO` has the state of the connection, and zeros for all
+/// measurements. `TCP_CONGESTION` has the default of Linux, although there is no control of congestion.
 fn option_of_network(net: &mut Network, socket: c_int, name: OptionName) -> Result<Vec<u8>, Error> {
-    if name != (IPPROTO_TCP, TCP_INFO) || net.protocol(socket) != Some(Protocol::Tcp) {
-        return net.option(socket, name);
+    match (name, net.option(socket, name)) {
+        ((IPPROTO_TCP, TCP_INFO), Ok(_) | Err(Error::Unsupported(_))) => {
+            let mut information = vec![0; TCP_INFO_BYTES];
+            information[0] = net.tcp_state(socket)?;
+            Ok(information)
+        }
+        ((IPPROTO_TCP, TCP_CONGESTION), Err(Error::Unsupported(_))) => Ok(b"cubic\0".to_vec()),
+        (_, result) => result,
     }
-    let mut information = vec![0; TCP_INFO_BYTES];
-    information[0] = net.tcp_state(socket)?;
-    Ok(information)
 }
 
 impl Kernel {

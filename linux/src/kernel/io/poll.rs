@@ -3,7 +3,7 @@
 use super::readiness::FAILURES;
 use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Channel, OnSignal, Outcome, Stop};
-use crate::kernel::time::{self, read_timespec, read_timeval};
+use crate::kernel::time::{self, read_timespec, read_timeval_of_select};
 use bytemuck::{Pod, Zeroable};
 use interregnum_core::Span;
 use libc::*;
@@ -87,7 +87,7 @@ pub(in crate::kernel) fn select(kernel: &mut Kernel, call: &mut Call) -> Outcome
     let writefds = call.word(2);
     let exceptfds = call.word(3);
     let timeout = call.word(4);
-    let limit = read_timeval(call.memory, timeout)?;
+    let limit = read_timeval_of_select(call.memory, timeout)?;
     let result = select_from_sets(kernel, call, nfds, [readfds, writefds, exceptfds], limit);
     store_remaining_time(kernel, call, timeout, time::timeval);
     result

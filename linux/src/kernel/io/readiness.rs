@@ -36,6 +36,7 @@ impl Kernel {
             Object::Epoll(_) => self.readiness_of_epoll(thread, id),
             Object::Counter(counter) => counter.readiness(),
             Object::Timer(timer) => timer.readiness(),
+            Object::Inotify(inotify) => inotify.readiness(),
             Object::Signals(wanted) if self.pending_signals(thread).0 & wanted.0 != 0 => EPOLLIN,
             Object::Signals(_) => 0,
         };
@@ -43,7 +44,7 @@ impl Kernel {
     }
 
     /// Wakes the threads that wait for an object, and gives an edge to each watch for one of these events.
-    pub(super) fn notify(&mut self, id: ObjectId, events: c_int) {
+    pub(in crate::kernel) fn notify(&mut self, id: ObjectId, events: c_int) {
         if let Object::Unix(socket) = self.object(id)
             && let Some(receiver) = socket.signal_receiver
             && self.description(id).flags & O_ASYNC != 0
@@ -93,7 +94,8 @@ impl Kernel {
             return partial_result(call, Errno::EAGAIN.into());
         }
         self.hold_object(call, id);
-        let on_signal = if timeout.is_some() { OnSignal::Fails } else { OnSignal::MayRestart };
+        let on_signal =
+            if timeout.is_some() { OnSignal::FailsAlsoAfterStop } else { OnSignal::MayRestart };
         Err(Stop::Wait(vec![Channel::Object(id)], on_signal))
     }
 }

@@ -21,6 +21,8 @@ pub(in crate::kernel) struct Timer {
     interval: Span,
     /// The expiries that no read has reported. While there are any, later ones are counted on demand and need no alarm.
     expiry_count: u64,
+    /// With `TFD_TIMER_CANCEL_ON_SET`, the count of steps of the wall clock that the program knows of.
+    known_wall_steps: Option<u64>,
 }
 
 impl Timer {
@@ -36,7 +38,13 @@ pub(in crate::kernel) fn timerfd_create(kernel: &mut Kernel, call: &mut Call) ->
     if !is_known_clock || flags & !(TFD_CLOEXEC | TFD_NONBLOCK) != 0 {
         return Err(Errno::EINVAL.into());
     }
-    let timer = Timer { clock: clockid, due: None, interval: Span::ZERO, expiry_count: 0 };
+    let timer = Timer {
+        clock: clockid,
+        due: None,
+        interval: Span::ZERO,
+        expiry_count: 0,
+        known_wall_steps: None,
+    };
     kernel.install(call.process, Object::Timer(timer), O_RDWR | flags)
 }
 
@@ -48,8 +56,8 @@ pub(in crate::kernel) fn timerfd_settime(kernel: &mut Kernel, call: &mut Call) -
     let interval = read_timespec(call.memory, new_value)?.ok_or(Errno::EFAULT)?;
     let value =
         read_timespec(call.memory, new_value + size_of::<timespec>())?.ok_or(Errno::EFAULT)?;
-    // A kernel without `TFD_TIMER_CANCEL_ON_SET` refuses it, too.
-    if flags & !TFD_TIMER_ABSTIME != 0 {
+    let both_flags = TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET;
+    if flags & !both_flags != 0 {
         return Err(Errno::EINVAL.into());
     }
     let id = kernel.object_id(call.process, fd)?;
@@ -62,7 +70,9 @@ pub(in crate::kernel) fn timerfd_settime(kernel: &mut Kernel, call: &mut Call) -
     } else {
         Some((CLOCK_MONOTONIC, kernel.read_clock(CLOCK_MONOTONIC)? + value))
     };
-    *kernel.timer_mut(id)? = Timer { clock, due, interval, expiry_count: 0 };
+    let may_be_cancelled = flags == both_flags && clock == CLOCK_REALTIME;
+    let known_wall_steps = may_be_cancelled.then_some(kernel.time.wall_step_count);
+    *kernel.timer_mut(id)? = Timer { clock, due, interval, expiry_count: 0, known_wall_steps };
     kernel.update_timer(id)?;
     call.memory.write_optional(old_value, &old_setting)?;
     Ok(0)
@@ -91,7 +101,14 @@ impl Kernel {
         if count == 0 {
             return Err(Errno::EAGAIN.into());
         }
+        let wall_steps = self.time.wall_step_count;
+        let known = self.timer_mut(id)?.known_wall_steps.as_mut();
+        let is_cancelled =
+            known.is_some_and(|known| std::mem::replace(known, wall_steps) != wall_steps);
         self.update_timer(id)?;
+        if is_cancelled {
+            return Err(Errno::ECANCELED.into());
+        }
         Ok(count.to_ne_bytes().to_vec())
     }
 
@@ -126,6 +143,9 @@ impl Kernel {
                 timer.due = repeats.map(|_| (clock, due + timer.interval.times(count)));
             }
             remaining = timer.due.map(|(_, next)| next - now);
+        }
+        if timer.known_wall_steps.is_some_and(|known| known != self.time.wall_step_count) {
+            timer.expiry_count = timer.expiry_count.max(1);
         }
         *self.timer_mut(id)? = timer;
         let is_ready = timer.expiry_count > 0;

@@ -11,6 +11,10 @@ use syscalls::Sysno;
 
 /// The most bytes that one call moves to or from a file. A larger request gets a short count.
 pub(super) const MAX_FILE_BYTES: usize = 256 << 20;
+/// A larger write to a file is made in parts of this size, so that a signal can kill its process in between.
+const FILE_PART_BYTES: usize = 256 << 10;
+/// Linux takes at least this much from a write to an empty TCP socket, even when its memory is short.
+const MIN_SHORT_WRITE_BYTES: usize = 4096;
 /// The most bytes that are copied from a program before a stream says how many it takes.
 pub(super) const CHUNK_BYTES: usize = 128 << 10;
 /// No socket takes a datagram of this size, so more is never copied.
@@ -118,10 +122,7 @@ pub(in crate::kernel) fn read(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     }
     let object = kernel.object(id);
     if let Object::File(_) = object {
-        kernel.require_aligned_read(id, offset, &buffers.parts)?;
-        let bytes = kernel.read_file(call, id, buffers.length.min(MAX_FILE_BYTES), offset)?;
-        buffers.scatter(0, &bytes)?;
-        return Ok(bytes.len());
+        return kernel.read_into_buffers(id, buffers, offset);
     }
     if buffers.length == 0 && (object.is_socket() || matches!(object, Object::Pipe(_))) {
         return Ok(0);
@@ -133,20 +134,53 @@ pub(in crate::kernel) fn read(kernel: &mut Kernel, call: &mut Call) -> Outcome {
 
 pub(in crate::kernel) fn write(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let transfer = Transfer::new(kernel, call, true)?;
-    let Transfer { id, ref buffers, offset, flags } = transfer;
+    let id = transfer.id;
     if let Object::File(_) = kernel.object(id) {
-        let bytes = buffers.gather(0, MAX_FILE_BYTES)?;
-        let result = kernel.write_file(call, id, &bytes, &buffers.parts, offset, flags);
+        let result = write_next_part(kernel, call, &transfer);
         if let Err(Stop::Wait(..)) = result {
             kernel.hold_object(call, id);
         }
         return result;
     }
     let envelope = Envelope { flags: transfer.socket_flags(), ..Envelope::default() };
-    kernel.send(call, id, buffers, &envelope)
+    kernel.send(call, id, &transfer.buffers, &envelope)
+}
+
+fn write_next_part(kernel: &mut Kernel, call: &mut Call, transfer: &Transfer) -> Outcome {
+    let Transfer { id, ref buffers, offset, flags } = *transfer;
+    let is_synced = kernel.sync_after_write(id, flags).is_some();
+    let limit = if is_synced { MAX_FILE_BYTES } else { FILE_PART_BYTES };
+    let offset = offset.map(|start| start + call.moved_bytes as u64);
+    let bytes = match buffers.gather(call.moved_bytes, limit) {
+        Ok(bytes) => bytes,
+        Err(error) => return partial_result(call, error),
+    };
+    match kernel.write_file(call, id, &bytes, &buffers.parts, offset, flags) {
+        Ok(count) => {
+            call.moved_bytes += count;
+            if count == FILE_PART_BYTES && call.moved_bytes < buffers.length.min(MAX_FILE_BYTES) {
+                return Err(kernel.pause_write(call, id));
+            }
+            Ok(call.moved_bytes)
+        }
+        Err(error) => partial_result(call, error),
+    }
 }
 
 impl Kernel {
+    /// Reads from a file at the offset, or at the position of the object.
+    pub(super) fn read_into_buffers(
+        &mut self,
+        id: ObjectId,
+        buffers: &Buffers,
+        offset: Option<u64>,
+    ) -> Outcome {
+        self.require_aligned_read(id, offset, &buffers.parts)?;
+        let bytes = self.read_file(id, buffers.length.min(MAX_FILE_BYTES), offset)?;
+        buffers.scatter(0, &bytes)?;
+        Ok(bytes.len())
+    }
+
     /// Writes to an object that is no file. If the object blocks, this waits until it has taken all bytes.
     pub(super) fn send(
         &mut self,
@@ -172,7 +206,20 @@ impl Kernel {
             if call.moved_bytes >= buffers.length || !self.is_stream(id) || has_printed_much {
                 return Ok(call.moved_bytes);
             }
+            if self.ends_write_early(call, id, envelope.flags) {
+                // The program takes the socket for full, and may wait for an edge.
+                self.notify(id, EPOLLOUT);
+                return Ok(call.moved_bytes);
+            }
         }
+    }
+
+    /// Decides by the seed if a write that must not wait returns after a part of its bytes, as if the socket were full.
+    fn ends_write_early(&mut self, call: &Call, id: ObjectId, flags: c_int) -> bool {
+        let Object::Internet(socket) = *self.object(id) else { return false };
+        call.moved_bytes >= MIN_SHORT_WRITE_BYTES
+            && !self.may_wait(id, flags)
+            && self.chooses_to_split(socket)
     }
 
     /// Offers the object a datagram, or the next bytes from the position `start` on.
@@ -282,6 +329,7 @@ impl Kernel {
             Object::Netlink(_) => self.receive_from_netlink(id, room, flags),
             Object::Counter(_) => self.read_counter(id, room).map(Delivery::of),
             Object::Timer(_) => self.read_expiries(id, room).map(Delivery::of),
+            Object::Inotify(_) => self.read_events(id, room).map(Delivery::of),
             Object::Signals(set) => self.read_signals(call.thread, set, room).map(Delivery::of),
             Object::File(_) | Object::Console(_) | Object::Epoll(_) => Err(Errno::EINVAL.into()),
         };

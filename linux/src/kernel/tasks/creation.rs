@@ -124,13 +124,16 @@ impl Kernel {
             files: parent.files.clone(),
             program: parent.program.clone(),
             arguments: parent.arguments.clone(),
+            environment: parent.environment.clone(),
+            nice: parent.nice,
+            creator: Some(call.thread),
             real: Some(real),
             memory_owner: if shares_memory { parent.memory_owner } else { id },
             group: parent.group,
             session: parent.session,
             limits: parent.limits.clone(),
             actions: parent.actions.clone(),
-            ..Process::first(id)
+            ..Process::first(id, self.uptime())
         };
         self.processes.insert(id, child);
         Ok(tracee)

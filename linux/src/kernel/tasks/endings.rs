@@ -75,6 +75,13 @@ pub(in crate::kernel) fn exit(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let tracee = kernel.remove_thread(call.thread);
     kernel.process_mut(call.process).real_mut().end_thread(tracee)?;
     kernel.wake_receivers(call.process);
+    // As prctl(2) warns, the signal comes at the end of the thread that has started a child.
+    let children = kernel.processes.iter().filter(|(_, child)| child.creator == Some(call.thread));
+    for (child, signal) in Vec::from_iter(children.map(|(id, child)| (*id, child.orphan_signal))) {
+        if signal != 0 {
+            kernel.send_to_process(child, SignalInfo::from_process(signal, call.process));
+        }
+    }
     Err(Stop::Gone)
 }
 
@@ -168,6 +175,12 @@ impl Kernel {
         groups
     }
 
+    /// Returns the parent of a process that has ended, until that has waited for it.
+    pub(in crate::kernel) fn parent_of_zombie(&self, id: Pid) -> Option<Pid> {
+        let (parent, _) = self.processes.iter().find(|(_, it)| it.child_news.contains_key(&id))?;
+        Some(*parent)
+    }
+
     /// Tells the parent of a process that it has ended, stopped or continued.
     pub(super) fn tell_parent(&mut self, child: Pid, code: c_int, status: c_int) {
         let news = ChildNews { group: self.process(child).group, code, status };
@@ -209,6 +222,8 @@ impl Kernel {
     pub(super) fn end_process(&mut self, id: Pid, ending: Ending) {
         self.remove_all_threads(id);
         self.remove_timers(id, true);
+        self.forget_async_io(id);
+        self.undo_semaphores(id);
         self.close_all_descriptors(id);
         match ending {
             Ending::Exited(status) => self.tell_parent(id, CLD_EXITED, status.into()),

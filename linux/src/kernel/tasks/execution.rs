@@ -1,6 +1,6 @@
 //! Starts programs. Each gets a new real process, so the first program of a node and a later one begin alike.
 
-use super::{Pid, Process, SignalSet, Tid};
+use super::{Pid, Process, SignalSet, Tid, thread_name};
 use crate::kernel::call::{Call, Channel, Outcome, Stop};
 use crate::kernel::files::Executable;
 use crate::kernel::{Kernel, USER, dispatch};
@@ -88,7 +88,7 @@ impl Kernel {
     /// An error continues the name of the node.
     pub(in crate::kernel) fn start_first_process(&mut self) -> Result<(), String> {
         let id = self.first_process;
-        self.processes.insert(id, Process::first(id));
+        self.processes.insert(id, Process::first(id, self.uptime()));
         self.open_standard_descriptors(id);
         let as_bytes =
             |texts: &[String]| Vec::from_iter(texts.iter().map(|text| text.clone().into_bytes()));
@@ -113,11 +113,14 @@ impl Kernel {
     }
 
     fn execute(&mut self, id: Pid, mut request: Request) -> Outcome<()> {
-        let name = thread_name(&request.path);
+        let path = CString::new(request.path.clone()).map_err(|_| Errno::EINVAL)?;
+        let name =
+            thread_name(request.path.rsplit(|byte| *byte == b'/').next().unwrap_or_default());
         let binary = self.find_binary(id, &mut request)?;
         let random_bytes = self.random_bytes(16);
         let image = Image {
             file: &binary.file,
+            path: &path,
             arguments: &with_zeros(&request.arguments)?,
             environment: &with_zeros(&request.environment)?,
             random_bytes: &random_bytes,
@@ -126,11 +129,15 @@ impl Kernel {
         let (real, tracee) = launch(&image, &self.vdso, &dispatch::FILTER)??;
         self.remove_all_threads(id);
         self.remove_timers(id, false);
+        self.forget_async_io(id);
         let process = self.process_mut(id);
         process.real = Some(real);
         process.memory_owner = id;
         process.program = binary.path;
         process.arguments = request.arguments;
+        process.environment = request.environment;
+        process.shared_mappings = None;
+        process.apply_stack_limit();
         process.actions.forget_handlers();
         let parent = process.parent;
         self.add_thread(Tid(id.0), id, tracee, request.mask, name);
@@ -169,14 +176,6 @@ fn interpreter(start: &[u8]) -> Option<Vec<Vec<u8>>> {
         ..=line.iter().rposition(|byte| !is_blank(byte))?];
     let Some(end) = line.iter().position(is_blank) else { return Some(vec![line.to_vec()]) };
     Some(vec![line[..end].to_vec(), line[end..].trim_ascii_start().to_vec()])
-}
-
-fn thread_name(path: &[u8]) -> [u8; 16] {
-    let base = path.rsplit(|byte| *byte == b'/').next().unwrap_or_default();
-    let length = base.len().min(15);
-    let mut name = [0; 16];
-    name[..length].copy_from_slice(&base[..length]);
-    name
 }
 
 fn with_zeros(texts: &[Vec<u8>]) -> Result<Vec<CString>, Errno> {

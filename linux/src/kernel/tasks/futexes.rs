@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 const MAX_ROBUST_MUTEXES: usize = 2048;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Key {
+pub(super) enum Key {
     /// An address in the memory of this process.
     Private(Pid, usize),
     /// An offset in a real file. Its number differs between runs, so keys are only compared for equality.
@@ -66,11 +66,52 @@ pub(in crate::kernel) fn futex(kernel: &mut Kernel, call: &mut Call) -> Outcome 
             Ok(kernel.requeue(from, to, as_result(val), as_result(val2)))
         }
         FUTEX_WAKE_OP => {
-            Err(Stop::Unsupported("uses `FUTEX_WAKE_OP`, which is not simulated".to_owned()))
+            let wakes_second = change_second_futex(call, uaddr2, val3)?;
+            let first = kernel.key_at(call.process, uaddr, futex_op);
+            let mut count = kernel.wake_at(first, as_result(val.max(1)), bits);
+            if wakes_second {
+                let second = kernel.key_at(call.process, uaddr2, futex_op);
+                count += kernel.wake_at(second, as_result(val2.max(1)), bits);
+            }
+            Ok(count)
         }
-        // C libraries ask before they use the locks that lend their priority.
+        FUTEX_LOCK_PI | FUTEX_LOCK_PI2 | FUTEX_TRYLOCK_PI => {
+            kernel.take_priority_lock(call, uaddr, futex_op, timeout)
+        }
+        FUTEX_UNLOCK_PI => kernel.release_priority_lock(call, uaddr, futex_op),
         _ => Err(Errno::ENOSYS.into()),
     }
+}
+
+/// Carries out the operation that is encoded in the last argument of `FUTEX_WAKE_OP`, and returns the result of its comparison.
+fn change_second_futex(call: &Call, address: usize, encoded: u32) -> Outcome<bool> {
+    let operation = (encoded >> 28).cast_signed();
+    let comparison = (encoded >> 24 & 0xf).cast_signed();
+    // Both arguments have 12 bits with a sign.
+    let mut operand = encoded.cast_signed() << 8 >> 20;
+    let compared = encoded.cast_signed() << 20 >> 20;
+    if operation & FUTEX_OP_OPARG_SHIFT != 0 {
+        operand = 1 << (operand & 31);
+    }
+    let old: i32 = call.memory.read(address)?;
+    let new = match operation & !FUTEX_OP_OPARG_SHIFT {
+        FUTEX_OP_SET => operand,
+        FUTEX_OP_ADD => old.wrapping_add(operand),
+        FUTEX_OP_OR => old | operand,
+        FUTEX_OP_ANDN => old & !operand,
+        FUTEX_OP_XOR => old ^ operand,
+        _ => return Err(Errno::ENOSYS.into()),
+    };
+    call.memory.write(address, &new)?;
+    Ok(match comparison {
+        FUTEX_OP_CMP_EQ => old == compared,
+        FUTEX_OP_CMP_NE => old != compared,
+        FUTEX_OP_CMP_LT => old < compared,
+        FUTEX_OP_CMP_LE => old <= compared,
+        FUTEX_OP_CMP_GT => old > compared,
+        FUTEX_OP_CMP_GE => old >= compared,
+        _ => return Err(Errno::ENOSYS.into()),
+    })
 }
 
 pub(in crate::kernel) fn set_tid_address(kernel: &mut Kernel, call: &mut Call) -> Outcome {
@@ -86,23 +127,21 @@ pub(in crate::kernel) fn set_robust_list(kernel: &mut Kernel, call: &mut Call) -
 }
 
 impl Kernel {
-    fn key_at(&self, process: Pid, address: usize, futex_op: c_int) -> Key {
+    pub(super) fn key_at(&mut self, process: Pid, address: usize, futex_op: c_int) -> Key {
         if futex_op & FUTEX_PRIVATE_FLAG != 0 {
             return Key::Private(self.process(process).memory_owner, address);
         }
         self.shared_key(process, address)
     }
 
-    fn shared_key(&self, process: Pid, address: usize) -> Key {
-        for mapping in self.mappings(process) {
-            if mapping.is_shared() && mapping.addresses.contains(&address) {
-                return Key::Shared(
-                    mapping.file,
-                    mapping.offset + (address - mapping.addresses.start) as u64,
-                );
-            }
+    fn shared_key(&mut self, process: Pid, address: usize) -> Key {
+        match self.shared_mappings(process, address..address.saturating_add(1)).first() {
+            Some(mapping) => Key::Shared(
+                mapping.file,
+                mapping.offset + (address - mapping.addresses.start) as u64,
+            ),
+            None => Key::Private(self.process(process).memory_owner, address),
         }
-        Key::Private(self.process(process).memory_owner, address)
     }
 
     fn wait_at_futex(
@@ -133,7 +172,8 @@ impl Kernel {
             return Err(Errno::ETIMEDOUT.into());
         }
         if !call.has_waited {
-            self.enqueue(self.key_at(call.process, address, futex_op), call.thread, bits);
+            let key = self.key_at(call.process, address, futex_op);
+            self.enqueue(key, call.thread, bits);
         }
         match timeout {
             None => Err(Stop::Wait(Vec::new(), OnSignal::MayRestart)),
@@ -142,7 +182,7 @@ impl Kernel {
         }
     }
 
-    fn enqueue(&mut self, key: Key, thread: Tid, bits: u32) {
+    pub(super) fn enqueue(&mut self, key: Key, thread: Tid, bits: u32) {
         self.futexes.count += 1;
         let place = Place(key, self.futexes.count);
         self.futexes.waiters.insert(place, (thread, bits));
@@ -166,7 +206,7 @@ impl Kernel {
         chosen
     }
 
-    fn wake_at(&mut self, key: Key, count: usize, bits: u32) -> usize {
+    pub(super) fn wake_at(&mut self, key: Key, count: usize, bits: u32) -> usize {
         let woken = self.dequeue(key, count, bits);
         for (thread, _) in &woken {
             self.wake_thread(*thread);
@@ -175,14 +215,7 @@ impl Kernel {
     }
 
     pub(super) fn wake_one_at(&mut self, process: Pid, address: usize) {
-        // To read the mappings takes long, and nearly all such futexes are private.
-        let private = Key::Private(self.process(process).memory_owner, address);
-        let has_shared = self
-            .futexes
-            .waiters
-            .last_key_value()
-            .is_some_and(|(place, _)| matches!(place.0, Key::Shared(..)));
-        let key = if has_shared { self.shared_key(process, address) } else { private };
+        let key = self.shared_key(process, address);
         self.wake_at(key, 1, u32::MAX);
     }
 

@@ -1,10 +1,10 @@
-//! The limits of a process. Only that of its descriptors has an effect.
+//! The limits of a process. Those of its descriptors, its files and its stack have an effect.
 
 use super::{Pid, Process};
 use crate::kernel::call::{Call, Outcome};
 use crate::kernel::{DEFAULT_DESCRIPTORS, Kernel, MAX_DESCRIPTORS};
 use crate::tracer::STACK_BYTES;
-use libc::{RLIM_INFINITY, RLIMIT_CORE, RLIMIT_NOFILE, RLIMIT_STACK};
+use libc::{RLIM_INFINITY, RLIMIT_CORE, RLIMIT_FSIZE, RLIMIT_NOFILE, RLIMIT_STACK};
 use nix::errno::Errno;
 
 /// The soft and the hard limit of each resource.
@@ -25,6 +25,18 @@ impl Process {
     /// Returns the soft limit of `RLIMIT_NOFILE`.
     pub(in crate::kernel) fn max_descriptors(&self) -> usize {
         usize::try_from(self.limits.0[RLIMIT_NOFILE as usize][0]).unwrap_or(usize::MAX)
+    }
+
+    /// Returns the soft limit of `RLIMIT_FSIZE`.
+    pub(in crate::kernel) const fn max_file_bytes(&self) -> u64 {
+        self.limits.0[RLIMIT_FSIZE as usize][0]
+    }
+
+    pub(super) fn apply_stack_limit(&mut self) {
+        let bytes = self.limits.0[RLIMIT_STACK as usize][0];
+        if bytes > STACK_BYTES {
+            self.real_mut().allow_stack(bytes);
+        }
     }
 }
 
@@ -70,6 +82,7 @@ fn exchange(
             return Err(Errno::EPERM.into());
         }
         *limit = [soft, hard];
+        kernel.process_mut(process).apply_stack_limit();
     }
     call.memory.write_optional(old, &before)?;
     Ok(0)

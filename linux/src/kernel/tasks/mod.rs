@@ -6,6 +6,8 @@ pub(super) mod execution;
 pub(super) mod futexes;
 pub(super) mod identity;
 pub(super) mod limits;
+mod mappings;
+mod priority_locks;
 pub(super) mod signal_calls;
 mod signals;
 pub(super) mod timers;
@@ -15,19 +17,19 @@ pub(super) use signals::{SignalInfo, SignalSet};
 pub(super) use timers::TimerName;
 
 use super::Kernel;
-use super::call::{Call, Channel, Outcome};
+use super::call::{Call, Channel};
 use super::files::ProcessFiles;
 use super::io::DescriptorTable;
 use crate::tracer::{Mapping, TracedProcess, Tracee};
 use endings::ChildNews;
 use futexes::Place;
+use interregnum_core::Span;
 use libc::c_int;
 use limits::Limits;
 use litemap::LiteMap;
 use nix::errno::Errno;
 use signals::{Actions, Pending};
 use std::collections::BTreeSet;
-use std::fs::File;
 use timers::SignalTimer;
 
 /// The parent of the first process and of the orphans that no process adopts. It does not exist otherwise.
@@ -52,22 +54,30 @@ pub(super) struct Process {
     /// The path of its binary as the node sees it, without symbolic links.
     pub(super) program: String,
     pub(super) arguments: Vec<Vec<u8>>,
+    pub(super) environment: Vec<Vec<u8>>,
     pub(super) threads: BTreeSet<Tid>,
+    pub(super) group: Pid,
+    pub(super) session: Pid,
+    pub(super) nice: c_int,
+    /// The time since the start of the computer.
+    pub(super) started_at: Span,
     /// True from a signal such as `SIGSTOP` to the next `SIGCONT`.
     pub(super) is_stopped: bool,
     /// `None` only until the first process has its program.
     real: Option<TracedProcess>,
     /// The process whose memory this one uses. That is another one only from `vfork` to `execve`.
     memory_owner: Pid,
-    group: Pid,
-    session: Pid,
+    /// Its shared mappings in the order of their addresses, if they have been read. Some may have been removed since.
+    shared_mappings: Option<Vec<Mapping>>,
     limits: Limits,
     actions: Actions,
     pending: Pending,
     timers: LiteMap<TimerName, SignalTimer>,
     /// The changes of children that `wait4` has not reported yet.
     child_news: LiteMap<Pid, ChildNews>,
-    /// The signal that it gets when its parent ends, or 0.
+    /// The thread that has started it.
+    creator: Option<Tid>,
+    /// The signal that it gets when that thread or its parent ends, or 0.
     orphan_signal: c_int,
     /// True after `PR_SET_CHILD_SUBREAPER`. Its children do not inherit that.
     adopts_orphans: bool,
@@ -75,14 +85,19 @@ pub(super) struct Process {
 
 impl Process {
     /// Returns the first process, without a program.
-    fn first(id: Pid) -> Self {
+    fn first(id: Pid, started_at: Span) -> Self {
         Self {
             parent: INIT,
             descriptors: DescriptorTable::default(),
             files: ProcessFiles::default(),
             program: String::new(),
             arguments: Vec::new(),
+            environment: Vec::new(),
             threads: BTreeSet::new(),
+            nice: 0,
+            started_at,
+            shared_mappings: None,
+            creator: None,
             is_stopped: false,
             real: None,
             memory_owner: id,
@@ -98,7 +113,7 @@ impl Process {
         }
     }
 
-    const fn real_mut(&mut self) -> &mut TracedProcess {
+    pub(super) const fn real_mut(&mut self) -> &mut TracedProcess {
         self.real.as_mut().expect("a process with threads is real")
     }
 }
@@ -111,6 +126,10 @@ pub(super) struct Thread {
     pub(super) is_runnable: bool,
     /// Those for which it waits.
     pub(super) channels: Vec<Channel>,
+    /// True if its latest wait has `OnSignal::FailsAlsoAfterStop`.
+    pub(super) fails_after_stop: bool,
+    /// The simulated time that its turns have taken.
+    pub(super) busy_time: Span,
     /// The number of times that it has yielded or spun since it last waited.
     pub(super) yields: u64,
     pub(super) name: [u8; 16],
@@ -126,6 +145,21 @@ pub(super) struct Thread {
     robust_list: usize,
     /// The child for which its `vfork` waits.
     vfork_child: Option<Pid>,
+}
+
+impl Thread {
+    pub(super) fn name_as_text(&self) -> String {
+        let name = self.name.split(|byte| *byte == 0).next().unwrap_or_default();
+        String::from_utf8_lossy(name).into_owned()
+    }
+}
+
+/// Returns the first 15 bytes of a text, padded with zeros.
+pub(super) fn thread_name(text: &[u8]) -> [u8; 16] {
+    let length = text.len().min(15);
+    let mut name = [0; 16];
+    name[..length].copy_from_slice(&text[..length]);
+    name
 }
 
 impl Kernel {
@@ -151,6 +185,8 @@ impl Kernel {
             call: None,
             is_runnable: false,
             channels: Vec::new(),
+            fails_after_stop: false,
+            busy_time: Span::ZERO,
             yields: 0,
             name,
             mask,
@@ -164,16 +200,5 @@ impl Kernel {
         self.threads.insert(id, thread);
         self.process_mut(process).threads.insert(id);
         self.wake_thread(id);
-    }
-
-    /// Carries out the `mmap` of this call with a real file in place of its descriptor. The program gets write access
-    /// only if `is_writable` is true.
-    pub(super) fn map_real_file(&mut self, call: &Call, file: &File, is_writable: bool) -> Outcome {
-        Ok(self.thread_mut(call.thread).tracee.map_file(call.arguments, file, is_writable)??)
-    }
-
-    /// Returns the real mappings of a process. Their paths and inodes must never reach a program.
-    pub(super) fn mappings(&self, process: Pid) -> Vec<Mapping> {
-        self.process(process).real.as_ref().map(TracedProcess::mappings).unwrap_or_default()
     }
 }

@@ -132,7 +132,7 @@ pub(in crate::kernel) fn rt_sigtimedwait(kernel: &mut Kernel, call: &mut Call) -
     if kernel.has_timed_out(call, timeout) {
         return Err(Errno::EAGAIN.into());
     }
-    Err(Stop::Wait(vec![Channel::Signals(call.process)], OnSignal::Fails))
+    Err(Stop::Wait(vec![Channel::Signals(call.process)], OnSignal::FailsAlsoAfterStop))
 }
 
 pub(in crate::kernel) fn pause(_: &mut Kernel, _: &mut Call) -> Outcome {

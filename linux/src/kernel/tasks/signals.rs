@@ -217,6 +217,7 @@ impl Kernel {
         }
         if std::mem::take(&mut self.process_mut(id).is_stopped) {
             for thread in self.process(id).threads.clone() {
+                self.end_call_after_stop(thread);
                 self.wake_thread(thread);
             }
             self.tell_parent(id, CLD_CONTINUED, SIGCONT);

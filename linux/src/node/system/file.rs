@@ -74,6 +74,9 @@ with_program_fields! {
         /// that line, because a healed server must be ready again after the faults.
         #[serde(default)]
         pub(super) ready_when_prints: Option<String>,
+        /// The time within which a server must print the line of `ready_when_prints`. The default is 60 seconds.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub(super) ready_within: Option<Duration>,
         /// The time after which a server without `ready_when_prints` counts as ready. The default is three seconds.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub(super) ready_after: Option<Duration>,

@@ -132,6 +132,15 @@ impl ProgramReader<'_> {
                 "this server already has `ready_when_prints`; keep only one of them",
             );
         }
+        if let Some(time) = server.ready_within {
+            program.max_start_time = time.0;
+            if server.ready_when_prints.is_none() {
+                self.report(
+                    &format!("{path}.ready_within"),
+                    "this is a limit for `ready_when_prints`, which the server lacks; did you mean `ready_after`?",
+                );
+            }
+        }
         if let Some(pattern) = &server.ready_when_prints {
             program.ready = self.regex(&format!("{path}.ready_when_prints"), pattern);
         }

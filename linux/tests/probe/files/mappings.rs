@@ -93,7 +93,10 @@ fn many() {
 }
 
 fn too_many() {
-    for number in 0..130 {
-        map_new_file(number);
+    for number in 0..1_030 {
+        let name = CString::new(number.to_string()).unwrap();
+        let file = file_with(&name, b"x");
+        call!(SYS_mmap, 0, 1, PROT_READ, MAP_SHARED, file, 0);
+        call!(SYS_close, file);
     }
 }

@@ -1,7 +1,9 @@
 //! Probes of files.
 
+mod asynchronous;
 mod data;
 mod engine;
+mod facts;
 mod load;
 mod locks;
 mod mappings;
@@ -10,13 +12,16 @@ mod pipes;
 mod random;
 mod script;
 mod view;
+mod watches;
 
 use libc::*;
 use std::ffi::CStr;
 use std::hash::{DefaultHasher, Hasher};
 
 pub(crate) const PROBES: &[&[crate::Probe]] = &[
+    asynchronous::PROBES,
     data::PROBES,
+    facts::PROBES,
     engine::PROBES,
     load::PROBES,
     locks::PROBES,
@@ -26,6 +31,7 @@ pub(crate) const PROBES: &[&[crate::Probe]] = &[
     random::PROBES,
     script::PROBES,
     view::PROBES,
+    watches::PROBES,
 ];
 
 /// Opens a file that must exist or be creatable.

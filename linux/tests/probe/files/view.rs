@@ -51,5 +51,10 @@ fn process() {
     assert_eq!(fs::read_link("/proc/self/cwd").unwrap(), std::env::current_dir().unwrap());
     let uuid = || fs::read("/proc/sys/kernel/random/uuid").unwrap();
     assert_ne!(uuid(), uuid());
+    let ended = super::spawn(|| {});
+    std::thread::sleep(std::time::Duration::from_millis(10));
+    for part in ["cwd", "fd/0"] {
+        assert!(fs::metadata(format!("/proc/{ended}/{part}")).is_err());
+    }
     print!("{maps}");
 }

@@ -266,7 +266,7 @@ fn lacking() {
         call!(SYS_setsockopt, stream, SOL_SOCKET, SO_RCVLOWAT, &9, 4),
         call!(SYS_socket, AF_PACKET, SOCK_RAW, 0),
         call!(SYS_splice, reader, 0, writer, 0, 1, 0),
-        call!(SYS_inotify_init1, 0),
+        call!(SYS_io_uring_setup, 1, 0),
     ] {
         println!("{}", -result);
     }

@@ -5,6 +5,7 @@ mod descriptors;
 mod interfaces;
 mod internet;
 mod messages;
+mod packets;
 mod pipes;
 mod readiness;
 mod unix;
@@ -17,6 +18,7 @@ pub(crate) const PROBES: &[&[crate::Probe]] = &[
     descriptors::PROBES,
     interfaces::PROBES,
     internet::PROBES,
+    packets::PROBES,
     pipes::PROBES,
     readiness::PROBES,
     unix::PROBES,

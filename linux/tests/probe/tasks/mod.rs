@@ -2,11 +2,12 @@
 
 mod clocks;
 mod processes;
+mod rare_waits;
 mod signals;
 mod threads;
 
 pub(crate) const PROBES: &[&[crate::Probe]] =
-    &[clocks::PROBES, processes::PROBES, signals::PROBES, threads::PROBES];
+    &[clocks::PROBES, processes::PROBES, rare_waits::PROBES, signals::PROBES, threads::PROBES];
 
 /// An address that is never mapped.
 const NOWHERE: usize = 8;

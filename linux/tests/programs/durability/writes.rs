@@ -72,12 +72,13 @@ fn a_crash_makes_nothing_durable() {
 fn a_synchronous_overwrite_syncs_only_its_own_range() {
     for write in ["open f O_DSYNC; pwrite 2 c", "open f O_SYNC; pwritev 2 c", "pwrite-dsync 2 c"] {
         let program = changing(&format!("write b; {write}"));
-        assert_eq!(printed(&program, &[total_loss()]), "f=aaca", "{write}");
+        assert_eq!(printed(&program, &[total_loss()]), "f=baca", "Linux writes whole blocks");
+        assert_eq!(printed(&program.posix_files(), &[total_loss()]), "f=aaca", "{write}");
     }
 }
 
 #[test]
-fn a_synchronous_append_keeps_the_earlier_appends() {
+fn a_synchronous_append_keeps_the_earlier_appends_to_its_block() {
     let program = changing("pwrite 4 b; open f O_APPEND O_DSYNC; write c");
     assert_eq!(printed(&program, &[total_loss()]), "f=aaaabc");
 }
@@ -91,18 +92,18 @@ fn any_subset_of_the_overwritten_sectors_survives() {
 }
 
 #[test]
-fn a_prefix_of_the_appends_survives_up_to_the_end_of_a_write_or_of_a_block() {
-    let states = ["f=aaaa", "f=aaaab", "f=aaaabccc", "f=aaaabcccc"];
-    assert_outputs(&changing("pwrite 4 b; pwrite 5 cccc"), &[power_failure()], &states);
+fn appends_are_cut_off_at_the_end_of_a_write_or_become_zeros() {
+    let states = ["f=aaaa", "f=aaaab", "f=aaaa0", "f=aaaabc", "f=aaaa0c", "f=aaaab0", "f=aaaa00"];
+    assert_outputs(&changing("pwrite 4 b; pwrite 5 c"), &[power_failure()], &states);
 }
 
 /// The number of earlier changes decides between zeros and garbage.
 #[test]
-fn only_posix_lets_a_length_survive_without_its_data() {
+fn only_posix_leaves_garbage_or_a_last_block_without_data() {
     let mut data = LostChanges::of("f");
     data.records = Some("data".to_owned());
     let faults = [power_failure().losing_changes(vec![data])];
-    assert_eq!(printed(&changing("pwrite 4 b"), &faults), "f=aaaa");
+    assert_eq!(printed(&changing("pwrite 4 bbbbb"), &faults), "f=aaaa0000");
     let mut states = BTreeSet::new();
     for count in 0..8 {
         let program = changing(&format!("{}pwrite 4 b", "pwrite 0 a; ".repeat(count)));
@@ -154,4 +155,20 @@ fn a_power_failure_loses_only_the_files_that_it_names() {
     let program = scripts(first, "show wal/1.log; show wal/1.index; show 2.log");
     let fault = power_failure().losing(["wal/*.log"]);
     assert_eq!(printed(&program, &[fault]), "wal/1.log=; wal/1.index=b; 2.log=c");
+}
+
+#[test]
+fn an_asynchronous_write_is_durable_only_with_its_flag() {
+    for (argument, left) in [("sync", "entry"), ("plain", "")] {
+        let output = printed(&probe("files-asynchronous-log").arg(argument), &[total_loss()]);
+        assert!(output.ends_with(&format!("log has \"{left}\"")), "{output}");
+    }
+}
+
+#[test]
+fn only_linux_writes_old_changes_back() {
+    let late_loss = [during(Fault::power_loss(Target::All), 70_000, 10).losing(["*"])];
+    let program = scripts("open f; sync; write a", "show f");
+    assert_eq!(printed(&program, &late_loss), "f=a");
+    assert_eq!(printed(&program.posix_files(), &late_loss), "f=");
 }

@@ -227,3 +227,12 @@ fn programs_that_start_together_read_different_times() {
     let readings = std::collections::BTreeSet::from_iter(lines.iter().map(Line::text));
     assert_eq!((lines.len(), readings.len()), (6, 6), "{readings:?}");
 }
+
+#[test]
+fn a_pause_lets_epoll_wait_fail_with_eintr() {
+    let program = Program::new("/bin/sh")
+        .args(["-c", "/program/probe epoll-for-ever & while sleep 1; do :; done"]);
+    let program = program.mount(env!("CARGO_BIN_EXE_probe"), "/program/probe");
+    let test = Process::nodes(1, program).faults([during(Fault::pause(Target::All), 500, 1000)]);
+    assert_eq!(Vec::from_iter(lines_of(test, 0).iter().map(Line::text)), ["-4"]);
+}

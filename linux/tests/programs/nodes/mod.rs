@@ -9,6 +9,7 @@ mod faults;
 mod lines;
 mod processor_time;
 mod recovery;
+mod starts;
 
 use crate::support::*;
 use interregnum_linux::prelude::*;

@@ -82,6 +82,10 @@ impl UnixSocket {
         }
     }
 
+    pub(super) const fn is_listening(&self) -> bool {
+        self.listener.is_some()
+    }
+
     pub(super) fn local_address(&self) -> Vec<u8> {
         encode_path(&self.path)
     }
