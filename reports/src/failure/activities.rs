@@ -7,8 +7,8 @@ use super::wording::{Narrator, client, is_sync};
 use crate::formatting::{format_count, format_number, printable_text};
 use interregnum_core::{Activity, FileActivity, HexDump, Link, LogLevel, ShortBytes, Span};
 use interregnum_sim::campaign::recording::LogLine;
-use interregnum_sim::cluster::event::EventKind as Kind;
-use interregnum_sim::run::traced::TracedEvent;
+use interregnum_sim::cluster::event::{CrashCause, EventKind as Kind};
+use interregnum_sim::run::traced::{Detail, TracedEvent};
 use std::collections::BTreeSet;
 use std::ops::Range;
 
@@ -370,11 +370,19 @@ impl<'t> Narrator<'_, 't> {
             .power_failures
             .iter()
             .any(|it| it.at_ns == fate.at_ns && Some(it.node.to_string()) == write.process);
+        // A sync can end in the very instant of a power failure.
+        let is_before_stop = || {
+            let mut stops = self.steps.all.iter().map(TraceStep::first);
+            stops.any(|it| {
+                it.detail == Some(Detail::Stop(CrashCause::Power))
+                    && (it.at_ns, &it.process) == (fate.at_ns, &write.process)
+                    && it.line > fate.line
+            })
+        };
         match fate.kind {
-            _ if is_at_failure => round_times(&format!(
-                " (still unsynced when the power fails at {})",
-                Span::nanos(fate.at_ns)
-            )),
+            _ if is_at_failure && (fate.kind != Kind::Durable || !is_before_stop()) => round_times(
+                &format!(" (still unsynced when the power fails at {})", Span::nanos(fate.at_ns)),
+            ),
             Kind::Durable => String::new(),
             _ => " (a failed sync loses that)".to_owned(),
         }
