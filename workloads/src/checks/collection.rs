@@ -14,6 +14,8 @@ use std::marker::PhantomData;
 
 /// The most missing elements that a failure names.
 const MAX_NAMED: usize = 5;
+/// One incomplete read after a complete one is common: a client asks another server while the one that it prefers is starting.
+const SUSPICIOUS_RELAPSES: u32 = 2;
 
 /// The differences between the two workloads.
 pub(super) trait Collection: Send + 'static {
@@ -83,6 +85,10 @@ pub(super) struct Elements<C> {
     sources: BTreeMap<NodeId, LastRead>,
     /// The beginning of each of these reads. A slow reply must not replace that of a later read.
     asked_times: BTreeMap<NodeId, TrueTime>,
+    /// For each caller and preferred server, the end of its latest complete read, unless a loss has followed.
+    whole_reads: BTreeMap<(NodeId, Option<NodeId>), TrueTime>,
+    /// For each source, the number of reads that have lost what the previous one of their caller had.
+    relapse_counts: BTreeMap<NodeId, u32>,
     /// The time until which the final reads are watched, unless they have stayed complete.
     watched_until: TrueTime,
     /// The time since which no final read has lacked an element that was acknowledged or read.
@@ -192,6 +198,8 @@ impl<C: Collection> Elements<C> {
             calm: None,
             sources: BTreeMap::new(),
             asked_times: BTreeMap::new(),
+            whole_reads: BTreeMap::new(),
+            relapse_counts: BTreeMap::new(),
             watched_until: TrueTime::ZERO,
             complete_since: None,
             has_stayed_complete: false,
@@ -318,6 +326,7 @@ impl<C: Collection> Elements<C> {
         );
         let due = self.due_time(exchange.asked_at, calm);
         if let Some(loss) = Gap::find(exchange, read, &self.acknowledgements, due) {
+            self.count_relapse(&loss);
             loss.keep_in(&mut self.last_loss);
         } else {
             self.last_read_without_loss = self.last_read_without_loss.max(Some(exchange.asked_at));
@@ -328,6 +337,9 @@ impl<C: Collection> Elements<C> {
             }
         }
         let is_complete = self.acknowledgements.keys().all(|element| read.contains(element));
+        if is_complete {
+            self.whole_reads.insert((exchange.node, exchange.server), judge.now());
+        }
         for source in [exchange.node].into_iter().chain(exchange.server) {
             let latest = self.asked_times.entry(source).or_insert(exchange.asked_at);
             if *latest <= exchange.asked_at {
@@ -339,11 +351,26 @@ impl<C: Collection> Elements<C> {
         let is_everywhere = self.sources.values().all(|last_read| *last_read == LastRead::Complete);
         if is_everywhere && read.len() == self.first_reads.len() {
             let since = *self.complete_since.get_or_insert(judge.now());
-            self.has_stayed_complete = judge.now().since(since) >= self.watch_time;
+            self.has_stayed_complete =
+                judge.now().since(since) >= self.watch_time && self.relapsing_source().is_none();
         } else {
             self.complete_since = None;
             self.has_stayed_complete = false;
         }
+    }
+
+    fn count_relapse(&mut self, loss: &Gap) {
+        if let Some(whole_at) = self.whole_reads.remove(&(loss.node, loss.server))
+            && whole_at <= loss.asked_at
+            && loss.missing.iter().any(|element| self.acknowledgements[element].at < whole_at)
+        {
+            *self.relapse_counts.entry(loss.server.unwrap_or(loss.node)).or_default() += 1;
+        }
+    }
+
+    fn relapsing_source(&self) -> Option<NodeId> {
+        let found = self.relapse_counts.iter().find(|(_, count)| **count >= SUSPICIOUS_RELAPSES);
+        found.map(|(source, _)| *source)
     }
 
     /// Returns true if the read began when no replica could lag any more.
@@ -469,6 +496,12 @@ impl<M: Machine<Call = Request, Reply = Reply>, C: Collection> CheckRule<M> for 
         }
         if let Some(loss) = &self.last_loss {
             self.judge_loss(loss, calm, judge);
+        }
+        if let Some(source) = self.relapsing_source() {
+            judge.note(format!(
+                "after the faults, reads from {source} have repeatedly lacked {}s that earlier ones had returned",
+                C::ELEMENT
+            ));
         }
         if let Some(vanishing) = &self.last_vanishing
             && self.is_after_recovery(vanishing, calm)

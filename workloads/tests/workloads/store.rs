@@ -38,6 +38,8 @@ pub(crate) enum Variant {
     CatchesUpLate,
     /// From 7 s on, every third read lacks the first element.
     Relapses,
+    /// Reads lack the first element twice for a short time after the faults, and again from 14 s on.
+    RelapsesRarely,
     /// Leaves the outcome of every tenth `add` unknown, and returns these elements only in the first 3 s.
     ReadsDirty,
     RefusesMost,
@@ -162,6 +164,10 @@ impl Node {
                 Variant::CatchesUpLate => node == NodeId(2) && self.age(now) < Span::millis(15_500),
                 Variant::Relapses => {
                     self.is_past_faults && self.request_count.is_multiple_of(3) && index == 0
+                }
+                Variant::RelapsesRarely => {
+                    let millis = self.age(now).as_nanos() / 1_000_000;
+                    index == 0 && matches!(millis, 7_000..7_500 | 8_200..8_700 | 14_000..)
                 }
                 Variant::ReadsDirty => self.has_turned && element.is_multiple_of(10),
                 _ => false,

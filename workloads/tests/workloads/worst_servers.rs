@@ -45,6 +45,7 @@ fn all_final_reads_must_become_complete_and_stay_so() {
         let scenario = without_faults(workload);
         assert_failed(&run(Variant::LosesForOneNode, &scenario, 2), property, "a read of n2");
         assert_failed(&run(Variant::Relapses, &scenario, 2), property, "1 of ");
+        assert_failed(&run(Variant::RelapsesRarely, &scenario, 2), property, "1 of ");
         assert_verdict(Variant::CatchesUpLate, &scenario, Verdict::Passed, None);
     }
 }
