@@ -169,3 +169,21 @@ fn a_late_copy_of_a_move_home_is_not_a_new_proposal() {
     });
     assert_holds(&fields, 18..19);
 }
+
+/// Held requests arrive after their roles were deleted. They elect clients that have since left the roles or restarted.
+#[test]
+fn a_client_that_a_late_request_elects_need_not_keep_the_role() {
+    let only = json!({ "class": "propose" });
+    let hold = json!({ "target": "all", "ratio": "50%", "extra": constant("40s"), "only": only });
+    let hold = json!({ "at": "1s", "for": "2s", "hold": hold });
+    let crash = json!({ "at": "4s", "for": "10ms", "crash": { "target": "all" } });
+    for faults in [json!([hold]), json!([hold, crash])] {
+        let fields = json!({
+            "cluster": { "nodes": 3 },
+            "workload": { "roles": 100, "users": 1, "leaves": "100%", "pause": "500ms" },
+            "faults": faults,
+            "duration": "50s",
+        });
+        assert_holds(&fields, 0..1);
+    }
+}

@@ -4,7 +4,7 @@
 use interregnum_core::leadership::{
     Change, Epoch, MIN_RENEWALS, Priority, Role, RoleId, SessionId, WishNumber,
 };
-use interregnum_core::{NodeId, ProcessId, Span};
+use interregnum_core::{Life, NodeId, ProcessId, Span};
 use litemap::LiteMap;
 
 /// The sessions of all nodes, and the roles.
@@ -67,8 +67,8 @@ pub(crate) struct PlannedMove {
 pub(crate) enum Ended {
     /// The session of this node expired.
     Session(NodeId),
-    /// The leader of a role gave it up. A move was planned if `is_move` is true.
-    Term { role: RoleId, epoch: Epoch, client: ProcessId, is_move: bool },
+    /// The leader of a role gave it up. It was elected for a request from `life`. A move was planned if `is_move` is true.
+    Term { role: RoleId, epoch: Epoch, client: ProcessId, life: Life, is_move: bool },
 }
 
 impl ExpectedRoles {
@@ -95,9 +95,10 @@ impl ExpectedRoles {
             Change::Leave { role: id, epoch } => {
                 let role = self.roles.get_mut(&id).filter(|role| role.epoch == epoch)?;
                 let client = role.leader?;
+                let life = role.leader_number.life;
                 let is_move = role.planned_move.is_some();
                 role.replace_leader(None);
-                return Some(Ended::Term { role: id, epoch, client, is_move });
+                return Some(Ended::Term { role: id, epoch, client, life, is_move });
             }
             Change::Move { role, epoch, to, goes_home } => {
                 let role = self.roles.get_mut(&role).filter(|role| role.epoch == epoch)?;

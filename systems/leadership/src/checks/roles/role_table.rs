@@ -21,7 +21,7 @@ use interregnum_core::leadership::{
 };
 use interregnum_core::paxos::eras::{self, Stoppable};
 use interregnum_core::paxos::{self, Ballot};
-use interregnum_core::{Layered, Layers, NodeId, NodePart, NodeSet, ProcessId, Span};
+use interregnum_core::{Layered, Layers, Life, NodeId, NodePart, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{CheckRule, EventName, Failure, Judge, Property, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
@@ -66,8 +66,10 @@ pub(crate) struct RoleTableCheck {
     awaits_requests: bool,
     /// The requests that differ from the table, and since when.
     open_requests: LiteMap<(RoleId, ProcessId), (Request, TrueTime)>,
-    /// The time at which a user last asked a client to leave a role.
+    /// The time at which a user last asked a client to leave a role, or at which a late request for a left role was applied.
     left_at: LiteMap<(RoleId, ProcessId), TrueTime>,
+    /// The roles that a user has asked a client to leave in its present life, and that no user has wanted there since.
+    left_roles: BTreeSet<(RoleId, ProcessId)>,
     /// The roles that a user of a client has wanted for one period, and these clients.
     wanted_for_period: BTreeSet<(RoleId, ProcessId)>,
     /// The watchers of each client for which the table has a newer change, and since when.
@@ -106,6 +108,7 @@ impl RoleTableCheck {
             awaits_requests: has_bounds && load.users > 0,
             open_requests: LiteMap::new(),
             left_at: LiteMap::new(),
+            left_roles: BTreeSet::new(),
             wanted_for_period: BTreeSet::new(),
             open_watches: LiteMap::new(),
             renewed_nodes: NodeSet::EMPTY,
@@ -126,11 +129,20 @@ impl RoleTableCheck {
         if self.has_library { ProcessId { part: FIRST_CLIENT, ..process } } else { process }
     }
 
+    /// Returns the process that contains a client of the table.
+    fn process_of(&self, client: ProcessId) -> ProcessId {
+        if self.has_library { ProcessId { part: SERVICE, ..client } } else { client }
+    }
+
     /// Returns true if a client runs and is not paused.
     fn runs(&self, client: ProcessId, view: View<'_, Process>) -> bool {
-        let part = if self.has_library { SERVICE } else { client.part };
-        let process = ProcessId { part, ..client };
+        let process = self.process_of(client);
         view.is_up(process) && !view.is_stopped(process)
+    }
+
+    /// Returns true if a client has restarted since this life.
+    fn has_restarted(&self, client: ProcessId, life: Life, view: View<'_, Process>) -> bool {
+        view.start_count(self.process_of(client)) > life.0
     }
 
     const fn role_waits(&self) -> [&Waits; 3] {
@@ -225,17 +237,26 @@ impl RoleTableCheck {
         if let Change::Move { role, goes_home: false, .. } = change {
             self.home_waits.open.remove(&(*role, ANY_EPOCH));
         }
+        // The table forgets the requests for a deleted role, so a late one may elect a client that has left the role long
+        // ago. The client must then leave it again.
+        if let Change::Want { client, role, .. } = *change
+            && self.left_roles.contains(&(role, client))
+        {
+            self.left_at.insert((role, client), now);
+        }
         let Some(ended) = self.expected.apply(change) else { return };
         let healthy = self.healthy.nodes(view);
         let (node, summary) = match ended {
             Ended::Session(node) => (node, format!("the session of {node} expires")),
-            Ended::Term { role, epoch, client, is_move } => {
+            Ended::Term { role, epoch, client, life, is_move } => {
                 let has_left = self
                     .left_at
                     .get(&(role, client))
                     .is_some_and(|left_at| now.since(*left_at) <= self.request_bound.times(2));
                 let has_period = self.wanted_for_period.contains(&(role, client));
-                if is_move || has_left || has_period || !self.runs(client, view) {
+                // A late request may elect a life that has ended long ago. The service must then free the role.
+                let is_gone = !self.runs(client, view) || self.has_restarted(client, life, view);
+                if is_move || has_left || has_period || is_gone {
                     return judge.checked(&V16);
                 }
                 (client.node, format!("{client} loses {role} in {epoch}"))
@@ -488,12 +509,15 @@ impl CheckRule<Process> for RoleTableCheck {
                 self.on_status(self.client_of(from), status, view, judge);
             }
             Event::Called { process, call: Layers::Upper(Call::Leave { role }), .. } => {
+                self.left_roles.insert((*role, self.client_of(process)));
                 self.left_at.insert((*role, self.client_of(process)), view.now());
             }
             Event::Called { process, call: Layers::Upper(Call::WantFor { role, .. }), .. } => {
+                self.left_roles.remove(&(*role, self.client_of(process)));
                 self.wanted_for_period.insert((*role, self.client_of(process)));
             }
             Event::Called { process, call: Layers::Upper(Call::Want { role, .. }), .. } => {
+                self.left_roles.remove(&(*role, self.client_of(process)));
                 // The last period may just have ended, and the log not know it yet.
                 if self.wanted_for_period.remove(&(*role, self.client_of(process))) {
                     self.left_at.insert((*role, self.client_of(process)), view.now());
@@ -516,6 +540,7 @@ impl CheckRule<Process> for RoleTableCheck {
                 self.service_restarts.on_change(event, &self.healthy, view);
                 if let Event::Crashed { process, .. } | Event::Halted { process, .. } = *event {
                     let process = self.client_of(process);
+                    self.left_roles.retain(|(_, client)| *client != process);
                     self.open_requests.retain(|(_, client), _| *client != process);
                     self.open_watches.retain(|(_, client, _), _| *client != process);
                 }
