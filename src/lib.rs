@@ -13,6 +13,7 @@ mod commands;
 mod compat;
 mod exit;
 mod files;
+mod further_faults;
 mod input;
 mod io;
 mod output;

@@ -1,11 +1,12 @@
 //! The scenarios of `--workload`, in which a module or real programs serve a workload under random faults.
 //!
-//! Each is a built-in scenario with a name such as `programs/set` or `wasi/lin-kv-3-durable`. Results and the command lines of
+//! Each is a built-in scenario with a name such as `programs/set+clock-step` or `wasi/lin-kv-3-durable`. Results and the command lines of
 //! replays have only that name, so it must hold all options. Only this module writes and reads such names.
 
+use crate::further_faults::{self, FurtherFaults};
 use interregnum_core::Span;
 use interregnum_sim::registry::AnySystem;
-use interregnum_sim::scenario::{Duration, format_json};
+use interregnum_sim::scenario::{Duration, Scenario, format_json};
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
@@ -34,7 +35,7 @@ pub(crate) enum Nodes {
         is_durable: bool,
     },
     /// The file of `--programs` counts the nodes.
-    Programs,
+    Programs(FurtherFaults),
 }
 
 /// The fields of the scenario's file, in their order. Users go on to edit that file, and a whole `Scenario` would fill it
@@ -57,7 +58,7 @@ impl<'w> WorkloadScenario<'w> {
     pub(crate) fn first_for(system: &str, workload: Option<&'w str>) -> Option<Self> {
         let nodes = match system {
             MODULE_SYSTEM => Nodes::Module { count: DEFAULT_NODES, is_durable: false },
-            PROGRAMS_SYSTEM => Nodes::Programs,
+            PROGRAMS_SYSTEM => Nodes::Programs(FurtherFaults::default()),
             _ => return None,
         };
         Some(Self { workload: workload.unwrap_or("lin-kv"), nodes })
@@ -73,7 +74,11 @@ impl<'w> WorkloadScenario<'w> {
                 let (workload, count) = before_ending.unwrap_or(options).rsplit_once('-')?;
                 Self { workload, nodes: Nodes::Module { count: count.parse().ok()?, is_durable } }
             }
-            PROGRAMS_SYSTEM => Self { workload: options, nodes: Nodes::Programs },
+            PROGRAMS_SYSTEM => {
+                let mut parts = options.split('+');
+                let workload = parts.next()?;
+                Self { workload, nodes: Nodes::Programs(FurtherFaults::of_names(parts)?) }
+            }
             _ => return None,
         };
         WORKLOADS.contains(&scenario.workload).then_some(scenario)
@@ -87,19 +92,28 @@ impl<'w> WorkloadScenario<'w> {
                 name += DURABLE_ENDING;
             }
         }
+        if let Nodes::Programs(further_faults) = self.nodes {
+            name.extend(further_faults.names().into_iter().flat_map(|kind| ["+", kind]));
+        }
         name.into()
     }
 
     pub(crate) const fn system(self) -> &'static str {
         match self.nodes {
             Nodes::Module { .. } => MODULE_SYSTEM,
-            Nodes::Programs => PROGRAMS_SYSTEM,
+            Nodes::Programs(_) => PROGRAMS_SYSTEM,
         }
     }
 
     /// Returns the text of the scenario's file. Replays compare its hash, so its fields must not change.
     pub(crate) fn text(self, system: &dyn AnySystem) -> String {
         let Self { workload, nodes } = self;
+        let mut chaos = json!({ "for": Duration(nodes.time_of_faults()) });
+        if let Nodes::Programs(further_faults) = nodes
+            && let Some(kinds) = further_faults.with_default_kinds()
+        {
+            chaos["kinds"] = json!(kinds);
+        }
         let fields = Fields {
             version: 1,
             title: nodes.title(workload),
@@ -108,7 +122,7 @@ impl<'w> WorkloadScenario<'w> {
             cluster: json!({ "nodes": nodes.count(system) }),
             settings: nodes.settings(),
             workload: json!({ "name": workload }),
-            chaos: json!({ "for": Duration(nodes.time_of_faults()) }),
+            chaos,
         };
         let json = serde_json::to_string(&fields).unwrap_or_default();
         format_json(json.as_bytes()).unwrap_or(json)
@@ -119,15 +133,18 @@ impl Nodes {
     fn title(self, workload: &str) -> String {
         match self {
             Self::Module { .. } => format!("A module serves {workload} under random faults"),
-            Self::Programs => format!("Real programs serve {workload} under random faults"),
+            Self::Programs(_) => format!("Real programs serve {workload} under random faults"),
         }
     }
 
-    const fn describe_faults(self) -> &'static str {
+    fn describe_faults(self) -> &'static str {
         match self {
             Self::Module { is_durable: false, .. } => "partitions and delays",
             Self::Module { .. } => "partitions, delays, crashes, power failures and slow disks",
-            Self::Programs => {
+            Self::Programs(further) if further != FurtherFaults::default() => {
+                "faults of the kinds in `chaos.kinds`"
+            }
+            Self::Programs(_) => {
                 "crashes, power failures, pauses, slow disks and faults of the network"
             }
         }
@@ -136,23 +153,35 @@ impl Nodes {
     fn count(self, system: &dyn AnySystem) -> u32 {
         match self {
             Self::Module { count, .. } => count.into(),
-            Self::Programs => system.node_kinds().iter().map(|kind| kind.nodes.len()).sum(),
+            Self::Programs(_) => system.node_kinds().iter().map(|kind| kind.nodes.len()).sum(),
         }
     }
 
     fn settings(self) -> Option<Value> {
         match self {
             Self::Module { is_durable, .. } => Some(json!({ "durable": is_durable })),
-            Self::Programs => None,
+            Self::Programs(_) => None,
         }
     }
 
     const fn time_of_faults(self) -> Span {
         match self {
             Self::Module { .. } => Span::secs(10),
-            Self::Programs => Span::secs(20),
+            Self::Programs(_) => Span::secs(20),
         }
     }
+}
+
+/// Names the further faults that a scenario with random faults for real programs does not try, if there are any.
+pub(crate) fn describe_untried(scenario: &Scenario) -> Option<String> {
+    let untried = further_faults::missing_in(&scenario.random_kinds().unwrap_or_default());
+    if scenario.system != PROGRAMS_SYSTEM || scenario.chaos.is_none() || untried.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "these kinds of faults are not tried: {}. Add them with `--further-faults all`, or in `chaos.kinds` of a scenario file",
+        untried.join(", ")
+    ))
 }
 
 #[cfg(test)]
@@ -161,8 +190,13 @@ mod tests {
 
     #[test]
     fn a_name_holds_all_options() {
+        let programs = |names: &[&str]| {
+            Nodes::Programs(FurtherFaults::of_names(names.iter().copied()).unwrap())
+        };
         for (name, nodes) in [
-            ("programs/lin-kv", Nodes::Programs),
+            ("programs/lin-kv", programs(&[])),
+            ("programs/lin-kv+clock-step+rot", programs(&["rot", "clock-step"])),
+            ("programs/lin-kv+all+rot", programs(&["full-disk", "rot", "all"])),
             ("wasi/lin-kv-5", Nodes::Module { count: 5, is_durable: false }),
             ("wasi/lin-kv-3-durable", Nodes::Module { count: 3, is_durable: true }),
         ] {
@@ -173,8 +207,28 @@ mod tests {
     }
 
     #[test]
+    fn only_all_further_faults_leave_no_kind_untried() {
+        let untried = |name| {
+            let kinds = FurtherFaults::of_names([name]).unwrap().with_default_kinds();
+            let chaos = json!({ "for": "1s", "kinds": kinds });
+            let scenario =
+                json!({ "version": 1, "title": "", "system": "programs", "chaos": chaos });
+            describe_untried(&serde_json::from_value(scenario).unwrap())
+        };
+        assert!(untried("clock-rate").unwrap().contains("not tried: clock-step, disk-error"));
+        assert_eq!(untried("all"), None);
+    }
+
+    #[test]
     fn other_names_are_no_scenarios() {
-        for name in ["set", "programs/set-3", "wasi/set", "wasi/set-256", "my/programs/set"] {
+        for name in [
+            "set",
+            "programs/set-3",
+            "programs/set+rust",
+            "wasi/set",
+            "wasi/set-256",
+            "my/programs/set",
+        ] {
             assert_eq!(WorkloadScenario::named(Path::new(name)), None, "{name}");
         }
     }

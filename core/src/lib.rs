@@ -141,7 +141,7 @@ pub use interregnum_derive::{StableHash, machine};
 pub use layers::{Contains, LayerHost, Layered, Layers};
 pub use machine::{
     AddressChanges, Assertion, Context, DiskOutcome, Effect, HaltReason, Host, Input, Machine,
-    MachineData, Never, OpaqueValue, Preview, Window,
+    MachineData, Never, OpaqueValue, Preview, ThreadRests, Window,
 };
 pub use mixed::Mixed;
 pub use networked::{Networked, SharesDisks};

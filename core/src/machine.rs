@@ -342,6 +342,18 @@ pub struct Preview {
     pub lacks_descriptors: bool,
     /// False if [`Context::file_error`] is sure to return `None` in this step.
     pub has_disk_faults: bool,
+    /// The fault that lets the threads of this node rest, if one lasts.
+    pub thread_rests: Option<ThreadRests>,
+}
+
+/// A fault that lets single threads of real programs rest.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct ThreadRests {
+    /// It chooses the places and the lengths of the rests.
+    pub seed: u64,
+    /// The time until the fault ends, and each rest with it.
+    pub time_left: Span,
 }
 
 /// For each node, the number of times that it has restarted with another address.

@@ -1,5 +1,6 @@
 //! The options with which real programs or a module run without a scenario file.
 
+use crate::further_faults::FurtherFaults;
 use crate::workload::{DEFAULT_NODES, Nodes, WORKLOADS, WorkloadScenario};
 use clap::Args as ClapArgs;
 use std::path::PathBuf;
@@ -19,6 +20,10 @@ pub(crate) struct WorkloadArgs {
     /// Add crashes and power failures to the faults of the --module. It must keep its state in files below /data.
     #[arg(long, requires = "workload", conflicts_with = "paths", hide = LACKS_MODULES)]
     durable: bool,
+    /// Add these kinds to the faults of the --programs. `all` means each kind that a correct server must survive on a disk that keeps synced data.
+    #[arg(long, requires = "workload", conflicts_with = "paths", value_name = "KIND,...", hide = !cfg!(feature = "programs"))]
+    #[arg(value_delimiter = ',', value_parser = FurtherFaults::possible_names())]
+    further_faults: Vec<String>,
 }
 
 impl WorkloadArgs {
@@ -30,7 +35,11 @@ impl WorkloadArgs {
         has_programs: bool,
     ) -> Result<(), &'static str> {
         let Some(workload) = &self.workload else { return Ok(()) };
-        let nodes = if has_module {
+        let nodes = if has_module && !self.further_faults.is_empty() {
+            return Err(
+                "`--further-faults` is for `--programs`; a module gets crashes and power failures with `--durable`\n",
+            );
+        } else if has_module {
             Nodes::Module { count: self.nodes.unwrap_or(DEFAULT_NODES), is_durable: self.durable }
         } else if !has_programs {
             return Err(
@@ -41,7 +50,8 @@ impl WorkloadArgs {
                 "`--nodes` and `--durable` are for a module; the file of `--programs` counts the nodes, and their faults include crashes\n",
             );
         } else {
-            Nodes::Programs
+            let names = self.further_faults.iter().map(String::as_str);
+            Nodes::Programs(FurtherFaults::of_names(names).expect("the parser knows the names"))
         };
         *paths = vec![WorkloadScenario { workload, nodes }.name()];
         Ok(())

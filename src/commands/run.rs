@@ -341,6 +341,13 @@ impl RunSession<'_> {
             }),
         };
         self.print_processor_time(&loaded.scenario);
+        if summary.failed == 0
+            && !self.args.output.quiet
+            && let Some(note) = crate::workload::describe_untried(&loaded.scenario)
+        {
+            let io = &mut *self.output.io;
+            self.progress.line.suspend(|| io.print_note_line(&note));
+        }
         let is_shown = self.is_alone || summary.verdict() != Some(Verdict::Passed);
         if is_shown && (is_printed || self.regressions.is_some()) {
             self.explain(path, &loaded.scenario, &mut summary);

@@ -6,7 +6,7 @@ use crate::simulation::Simulation;
 use crate::store;
 use interregnum_core::Machine;
 use interregnum_sim::scenario::{
-    ChaosKind, Fault, MessageFilter, Scenario, SocketFault, suggest_name,
+    ChaosKind, Fault, MessageFilter, NamedKind, Scenario, SocketFault, suggest_name,
 };
 use interregnum_sim::system::NodeKind;
 use std::collections::BTreeSet;
@@ -107,7 +107,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         classes.extend(self.service_classes());
         classes.extend(self.possible_socket_faults().iter().map(|fault| fault.class()));
         if self.programs.is_some() {
-            classes.push(Fault::SIGTERM);
+            classes.extend([Fault::SIGTERM, NamedKind::ThreadRests.class()]);
         }
         classes
     }

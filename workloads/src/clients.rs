@@ -1,6 +1,7 @@
 //! The clients of all workloads. Each makes one request at a time, and never repeats it.
 
 use crate::final_reads::FinalReads;
+use crate::habits::Habits;
 use crate::load::{Callers, Kind, Load};
 use crate::protocol::{Reply, Request};
 use interregnum_sim::prelude::*;
@@ -20,6 +21,11 @@ const SLOW_READ_PAUSE: Span = Span::millis(500);
 pub struct Clients {
     load: Load,
     callers: Callers,
+    habits: Habits,
+    /// The clients whose latest request had no result.
+    unserved: BTreeSet<Client>,
+    /// The keys that no client has asked for since the latest outage, which may have been a failover.
+    keys_to_read: BTreeSet<u64>,
     next_value: u64,
     /// The requests without a reply, each with its node and true if it was made after the faults.
     open: BTreeMap<CallId, (Request, NodeId, bool)>,
@@ -50,6 +56,9 @@ impl Clients {
         Self {
             load,
             callers,
+            habits: Habits::STEADY,
+            unserved: BTreeSet::new(),
+            keys_to_read: BTreeSet::new(),
             next_value: FIRST_VALUE,
             open: BTreeMap::new(),
             latest: BTreeMap::new(),
@@ -86,7 +95,7 @@ impl Clients {
     }
 
     fn choose_request(&self, client: Client, node: NodeId, rng: &mut SeededRng) -> Request {
-        let key = rng.word() % u64::from(self.load.keys);
+        let key = self.habits.key(rng.word() % u64::from(self.load.keys));
         let choice = rng.word() % 16;
         let value = self.next_value;
         let is_calm = self.calm_since.is_some();
@@ -101,7 +110,12 @@ impl Clients {
             (Kind::Broadcast, true, 8..) if !has_written => Request::Broadcast(value),
             (Kind::Broadcast, ..) => Request::ReadMessages,
             (Kind::LinKv, true, _) if self.turn < FINAL_READS => Request::Read { key },
-            (Kind::LinKv, _, 0..8) => self.choose_update(key, choice),
+            (Kind::LinKv, false, _) if let Some(&key) = self.keys_to_read.first() => {
+                Request::Read { key }
+            }
+            (Kind::LinKv, _, 0..8) if !self.habits.only_reads(client) => {
+                self.choose_update(key, choice)
+            }
             (Kind::LinKv, ..) => Request::Read { key },
             (Kind::Set, false, 1..) => Request::Add(value),
             // One more element shows that adding works again, and that a complete read is not from a deposed leader.
@@ -121,7 +135,7 @@ impl Clients {
             None => Some(drawn_key),
         };
         let Some(key) = writable_key else { return Request::Read { key: drawn_key } };
-        let value = self.next_value;
+        let value = FIRST_VALUE + self.habits.value_number(self.next_value - FIRST_VALUE);
         let seen = self.seen.get(&key).copied().unwrap_or(0);
         match choice {
             0..4 => Request::Write { key, value },
@@ -164,7 +178,16 @@ impl Clients {
                 let slower = now.since(since).mul_div_floor(1, 8).min(SLOW_READ_PAUSE);
                 random_pause(pause.max(slower), rng)
             }
-            _ => random_pause(pause, rng),
+            _ => self.habits.pause(random_pause(pause, rng), pause, now),
+        }
+    }
+
+    /// Lets all keys be read when a client program is served again, before updates hide what a failover has lost.
+    fn follow_outages(&mut self, client: Client, has_result: bool) {
+        if !has_result {
+            self.unserved.insert(client);
+        } else if self.unserved.remove(&client) && self.callers.are_local() {
+            self.keys_to_read.clone_from(&self.used_keys);
         }
     }
 
@@ -193,6 +216,9 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
     }
 
     fn begin(&mut self, context: &mut ClientContext<'_, M>) {
+        if let Callers::Local(nodes) = self.callers {
+            self.habits = Habits::random(nodes.len(), context.rng());
+        }
         for client in 0..Workload::<M>::clients(self) {
             let pause = random_pause(self.load.pause.0, context.rng());
             context.set_alarm(Client(client), pause);
@@ -206,6 +232,9 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
             request = final_reads.direct(request, client, node, context.now());
         }
         self.used_keys.extend(request.key());
+        if let Request::Read { key } = request {
+            self.keys_to_read.remove(&key);
+        }
         let id = context.call(client, ProcessId::main(node), request);
         let is_calm = self.calm_since.is_some();
         self.open.insert(id, (request, node, is_calm));
@@ -238,6 +267,7 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
         {
             final_reads.on_result(source, key);
         }
+        self.follow_outages(client, reply.is_result_of(request));
         let acquisition = self.unreleased.get(&client).copied();
         match (request, reply) {
             (Request::Read { key }, &Reply::ReadOk(Some(value)))
@@ -281,5 +311,6 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
 
     fn on_calm(&mut self, context: &mut ClientContext<'_, M>) {
         self.calm_since = Some(context.now());
+        self.habits = Habits::STEADY;
     }
 }

@@ -13,6 +13,7 @@
 mod checks;
 mod clients;
 mod final_reads;
+mod habits;
 mod load;
 mod protocol;
 

@@ -12,7 +12,7 @@ pub const SETUP_CLIENT: u64 = 1_000;
 /// The most characters of a line that an error quotes.
 const MAX_QUOTED_CHARS: usize = 120;
 
-/// A request of a client. Values are unique in a run.
+/// A request of a client. Values are unique in a run, except those of `lin-kv` in some runs of client programs.
 ///
 /// The variants that end in `From` are reads that name the server which the client program should prefer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]

@@ -1,5 +1,6 @@
 //! The kernel that a traced program sees. It answers each system call from simulated state.
 
+mod breakpoints;
 mod call;
 mod clocks;
 mod computer;
@@ -7,6 +8,7 @@ mod dispatch;
 pub(crate) mod files;
 mod io;
 mod listing;
+mod rests;
 mod scheduler;
 mod semaphores;
 mod shared_memory;
@@ -18,13 +20,15 @@ mod waits;
 
 use crate::tracer::{Pinning, Vdso};
 use crate::{Network, Packet};
+use breakpoints::PollingLoop;
 use files::{DiskChange, Files};
-use interregnum_core::{Activity, DiskError, FingerprintHasher, LocalTime, NodeId, WallTime};
+use interregnum_core::{Activity, DiskError, FingerprintHasher, LocalTime, NodeId, Span, WallTime};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use io::{AsyncIo, Objects, WRITES_PER_SPLIT};
 use libc::c_int;
 use litemap::LiteMap;
 use nix::sys::signal::Signal;
+use rests::Rests;
 use scheduler::Scheduler;
 use semaphores::Semaphores;
 use shared_memory::Segments;
@@ -134,6 +138,8 @@ pub(crate) struct Kernel {
     /// True once a process has accepted a TCP connection.
     pub(crate) has_accepted: bool,
     pub(crate) shortfalls: Shortfalls,
+    /// The true time of the present step.
+    pub(crate) elapsed: Span,
     launch: Launch,
     objects: Objects,
     async_io: AsyncIo,
@@ -148,6 +154,8 @@ pub(crate) struct Kernel {
     segments: Segments,
     semaphores: Semaphores,
     scheduler: Scheduler,
+    rests: Option<Rests>,
+    polling_loops: Vec<PollingLoop>,
     time: Time,
     rng: SeededRng,
     vdso: Vdso,
@@ -191,6 +199,9 @@ impl Kernel {
             segments: Segments::default(),
             semaphores: Semaphores::default(),
             scheduler: Scheduler::new(&mut rng),
+            rests: None,
+            polling_loops: PollingLoop::recall(),
+            elapsed: Span::ZERO,
             time,
             rng,
             vdso,

@@ -1,7 +1,9 @@
 //! Lets threads take turns. A turn runs a thread to its next call, or makes one attempt at that call.
 
+use super::breakpoints::Turn;
 use super::call::{Call, Channel, OnSignal, Outcome, Stop};
 use super::files::Question;
+use super::rests::CallSide;
 use super::tasks::Tid;
 use super::time::Alarm;
 use super::{Kernel, Output, dispatch};
@@ -19,7 +21,7 @@ const TURNS_PER_SWITCH: [u64; 3] = [4, 16, 64];
 /// something. So a program that polls without a pause needs few calls for a whole run.
 const CALL_TIME: Span = Span::micros(1);
 const CALLS_PER_SLOWDOWN: u64 = 1000;
-/// A thread that yields or spins rests for this time, and once more for each time since it last waited.
+/// A thread that yields or spins waits for this time, and once more for each time since it last waited.
 const BACK_OFF: Span = Span::micros(10);
 const MAX_BACK_OFF: Span = Span::millis(10);
 
@@ -153,11 +155,23 @@ impl Kernel {
             return Ok(());
         }
         self.lend_clocks();
-        let thread = self.threads.get_mut(&id).expect("the thread exists");
-        let event = thread.tracee.run(&mut self.scheduler.ticks)?;
+        let first_ticks = self.scheduler.ticks;
+        let mut ticks = first_ticks;
+        let turn = self.run_past_breakpoints(id, &mut ticks)?;
+        self.scheduler.ticks = ticks;
         self.take_clocks_back();
+        let event = match turn {
+            Turn::Event(event) => event,
+            Turn::WaitsUntil(end) => {
+                self.set_alarm(Alarm::Thread(id), Some(end));
+                return Ok(());
+            }
+        };
         match event {
-            Event::Call { number, arguments } => self.begin_call(id, number, arguments),
+            Event::Call { number, arguments } => {
+                self.begin_call(id, number, arguments);
+                return Ok(());
+            }
             Event::Fault(info) => self.deliver_fault(id, &info)?,
             Event::ReadsTimeStamp(instruction) => {
                 self.spend_call_time();
@@ -165,13 +179,17 @@ impl Kernel {
                 let cycles = self.uptime().as_nanos();
                 self.thread_mut(id).tracee.finish_time_stamp(instruction, cycles);
             }
-            Event::Spins => return self.rest_after_spin(id),
+            Event::Spins => return self.wait_after_spin(id),
             Event::Computes => {
                 let seconds = self.scheduler.max_busy_seconds;
                 let place = self.place_of_thread(id);
+                // Otherwise earlier turns have used up the time, and this one is no suspect.
+                if first_ticks >= seconds.saturating_mul(TICKS_PER_SECOND) / 2 {
+                    self.note_endless_loop(id)?;
+                }
                 return Err(Lost(format!(
-                    "has computed for {seconds} s of processor time without a pause, at last in {place}. It loops without \
-                     end, or it spins for another thread and counts its turns. INTERREGNUM_STEP_SECONDS sets this limit"
+                    "has computed for {seconds} s of processor time without a pause, at last in {place}. It may loop without \
+                     end. INTERREGNUM_STEP_SECONDS sets this limit"
                 )));
             }
         }
@@ -183,9 +201,11 @@ impl Kernel {
         let began_at = self.now();
         self.shortfalls.count_call();
         let thread = self.thread_mut(id);
+        thread.passes = 0;
         // A program that tries a call from a later Linux can do without it.
         let Some(number) = Sysno::new(number) else {
-            return thread.tracee.finish_call(Err(Errno::ENOSYS));
+            thread.tracee.finish_call(Err(Errno::ENOSYS));
+            return self.wake_thread(id);
         };
         thread.call = Some(Call {
             number,
@@ -198,6 +218,7 @@ impl Kernel {
             moved_bytes: 0,
             deadline: None,
         });
+        self.go_on_at_call(id, number, CallSide::Before);
     }
 
     fn dispatch(&mut self, call: &mut Call, ask_disk: AskDisk<'_>) -> Outcome {
@@ -238,7 +259,7 @@ impl Kernel {
             Err(Stop::Asks(_)) => unreachable!("each question has been answered"),
             Err(Stop::Gone) => {}
         }
-        self.wake_thread(id);
+        self.go_on_at_call(id, call.number, CallSide::After);
         Ok(())
     }
 
@@ -328,7 +349,7 @@ impl Kernel {
         self.wake_thread(id);
     }
 
-    fn rest_after_spin(&mut self, id: Tid) -> Result<(), Lost> {
+    fn wait_after_spin(&mut self, id: Tid) -> Result<(), Lost> {
         if self.threads.len() == 1 && self.time.next_alarm().is_none() {
             let place = self.place_of_thread(id);
             return Err(Lost(format!(
@@ -340,12 +361,12 @@ impl Kernel {
         Ok(())
     }
 
-    /// Returns the time until which a thread rests that has nothing to do but does not wait.
+    /// Returns the time until which a thread waits that has nothing to do but does not block.
     pub(super) fn back_off(&mut self, id: Tid) -> LocalTime {
         let thread = self.thread_mut(id);
         thread.yields += 1;
-        let rest = BACK_OFF.times(thread.yields).min(MAX_BACK_OFF);
-        self.now().after(rest)
+        let time = BACK_OFF.times(thread.yields).min(MAX_BACK_OFF);
+        self.now().after(time)
     }
 
     /// Lets all threads that wait for the channel try again.

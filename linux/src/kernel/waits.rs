@@ -6,7 +6,7 @@ use super::io::{Object, ObjectId};
 use super::tasks::{Thread, Tid};
 use crate::frames::{Frame, awaited_in, frames_of_user};
 use crate::tracer::Binaries;
-use interregnum_core::{Awaited, Span, WaitingTask};
+use interregnum_core::{Awaited, WaitingTask};
 use litemap::LiteMap;
 use syscalls::Sysno;
 
@@ -14,8 +14,7 @@ use syscalls::Sysno;
 const OWNER_OFFSET: usize = 8;
 
 impl Kernel {
-    /// `elapsed` is the true time of the present step.
-    pub(crate) fn waiting_threads(&self, elapsed: Span) -> Vec<WaitingTask> {
+    pub(crate) fn waiting_threads(&self) -> Vec<WaitingTask> {
         let mut binaries = LiteMap::new_vec();
         let mut waiting = Vec::new();
         for (id, thread) in &self.threads {
@@ -27,7 +26,7 @@ impl Kernel {
             let mut task = WaitingTask::default();
             task.number = id.0.unsigned_abs().into();
             task.name = name_of(thread);
-            task.since = elapsed - self.now().since(call.began_at);
+            task.since = self.elapsed - self.now().since(call.began_at);
             task.awaited.extend(self.awaited_by(call, thread, &stack));
             if call.deadline.is_some() {
                 task.awaited.push(Awaited::Timer);
@@ -103,6 +102,6 @@ impl Kernel {
     }
 }
 
-fn name_of(thread: &Thread) -> String {
+pub(super) fn name_of(thread: &Thread) -> String {
     format!("the thread `{}`", thread.name_as_text().escape_debug())
 }

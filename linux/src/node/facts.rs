@@ -23,6 +23,11 @@ pub(super) enum Action {
     Printed(Line),
     /// Further bytes of a line that has no end yet. The log gets them if a crash or the end of the run comes first.
     Unfinished(Bytes),
+    /// The previous line has begun or ended a role. It is only for the faults that wait for that.
+    ChangedRole {
+        name: &'static str,
+        has_role: bool,
+    },
     /// The digest of all system calls so far. It is only for the fingerprint of the run.
     Called(Fingerprint),
     /// Something for the log and the steps that is no failure, such as a signal, an allowed exit or an error of the disk.
@@ -49,7 +54,7 @@ impl Action {
                 Some(Activity::Undergoes(what.clone()))
             }
             Self::Violated { name, .. } => Some(Activity::Undergoes(format!("violates `{name}`"))),
-            Self::Unfinished(_) | Self::Called(_) => None,
+            Self::Unfinished(_) | Self::ChangedRole { .. } | Self::Called(_) => None,
         }
     }
 }
@@ -81,7 +86,7 @@ impl Debug for Fact {
                 write!(f, "program prints `{}`", escaped(line.text(), MAX_SHOWN_CHARS))
             }
             Action::Violated { name, .. } => write!(f, "program violates `{name}`"),
-            Action::Unfinished(_) | Action::Called(_) => Ok(()),
+            Action::Unfinished(_) | Action::ChangedRole { .. } | Action::Called(_) => Ok(()),
             Action::Notable(what) | Action::Failed(what) | Action::LostChild { what, .. } => {
                 write!(f, "program {what}")
             }

@@ -17,6 +17,7 @@ use crate::kernel::{Ending, Kernel, Output, signal_name};
 use crate::{Computers, Hosts, Message, PrintedRun, earlier};
 use interregnum_core::*;
 use interregnum_sim::run::panics::refuse_run;
+use interregnum_sim::scenario::NamedKind;
 use interregnum_workloads::{Reply, Request};
 use std::collections::BTreeSet;
 use std::fmt::{self, Debug};
@@ -46,8 +47,6 @@ pub struct Process {
     kernel: Kernel,
     version: Arc<Version>,
     host: String,
-    /// The true time of the present step.
-    elapsed: Span,
     started_at: Span,
     lines: Vec<Line>,
     open_line: OpenLine,
@@ -140,7 +139,6 @@ impl Machine for Process {
         let mut process = Self {
             kernel,
             host,
-            elapsed: preview.elapsed,
             started_at: preview.elapsed,
             lines: Vec::new(),
             open_line: OpenLine::default(),
@@ -153,6 +151,10 @@ impl Machine for Process {
             reported_digest: None,
             version,
         };
+        process.kernel.elapsed = preview.elapsed;
+        if process.version.program.has_faults_at_start {
+            with_history(node, |history| history.is_awaited = false);
+        }
         if process.version.program.is_client {
             process.client = Some(Client::default());
             if life.0 > 1 {
@@ -173,7 +175,7 @@ impl Machine for Process {
             return;
         }
         let preview = cx.preview();
-        self.elapsed = preview.elapsed;
+        self.kernel.elapsed = preview.elapsed;
         self.kernel.set_time(cx.now(), cx.wall());
         self.kernel.net.foresee_faults(&preview);
         if with_history(self.node(), |history| std::mem::take(&mut history.has_resumed)) {
@@ -199,7 +201,7 @@ impl Machine for Process {
     }
 
     fn waiting_tasks(&self) -> Vec<WaitingTask> {
-        self.kernel.waiting_threads(self.elapsed)
+        self.kernel.waiting_threads()
     }
 }
 
@@ -284,8 +286,14 @@ impl Process {
         if self.phase == Phase::Over || self.client.as_ref().is_some_and(|it| !it.has_started()) {
             return;
         }
-        self.kernel.files.faults.are_possible = cx.preview().has_disk_faults;
+        let preview = cx.preview();
+        self.kernel.files.faults.are_possible = preview.has_disk_faults;
+        self.kernel.follow_rests(preview.thread_rests);
         self.kernel.run(&mut |question| cx.file_error(question.operation, &question.path));
+        if self.kernel.take_has_rested() {
+            // This counts as an effect of the fault.
+            cx.has_fault(NamedKind::ThreadRests.class(), cx.me());
+        }
         self.kernel.net.report_faults(cx);
         for output in std::mem::take(&mut self.kernel.outputs) {
             self.pass_on(output, cx);
@@ -317,8 +325,8 @@ impl Process {
         let program = &self.version.program;
         if !self.is_ready && program.ready.is_none() {
             let ready_at = self.started_at + program.assumed_start_time;
-            if self.elapsed < ready_at {
-                return Some(ready_at - self.elapsed);
+            if self.kernel.elapsed < ready_at {
+                return Some(ready_at - self.kernel.elapsed);
             }
             self.become_ready();
         }
@@ -326,8 +334,8 @@ impl Process {
             return None;
         }
         let limit = self.max_start_time();
-        if self.elapsed < limit {
-            return Some(limit - self.elapsed);
+        if self.kernel.elapsed < limit {
+            return Some(limit - self.kernel.elapsed);
         }
         let pattern = self.version.program.ready.as_ref()?;
         let shortfalls = self.kernel.shortfalls.describe_latest();
@@ -360,10 +368,10 @@ impl Process {
             Output::Disk(DiskChange::Sync(volume, ticket)) => cx.sync(volume, FileTicket(ticket)),
             Output::Printed(bytes) => {
                 if let Err(what) = with_history(self.node(), |it| it.count_output(&bytes)) {
-                    refuse(self.node(), self.elapsed, &what);
+                    refuse(self.node(), self.kernel.elapsed, &what);
                 }
                 for line in self.open_line.append(&bytes) {
-                    self.on_line(Line::new(self.node(), cx.life(), self.elapsed, &line), cx);
+                    self.on_line(Line::new(self.node(), cx.life(), self.kernel.elapsed, &line), cx);
                 }
                 let rest = bytes.rsplit(|byte| *byte == b'\n').next().unwrap_or_default();
                 if !rest.is_empty() {
@@ -375,7 +383,7 @@ impl Process {
                 let counted = with_history(self.node(), |it| it.count_output(&bytes));
                 if let Err(what) = counted.and_then(|()| self.assertions.append(thread, &bytes, cx))
                 {
-                    refuse(self.node(), self.elapsed, &what);
+                    refuse(self.node(), self.kernel.elapsed, &what);
                 }
             }
             Output::ChildCrashed { program, signal } => {
@@ -399,34 +407,41 @@ impl Process {
                 report(Action::Notable(what), cx);
             }
             Output::Note(text) => cx.note(format_args!("{text}")),
-            Output::Call(text) => add_to_list(CALLS, self.node(), self.elapsed, &text),
+            Output::Call(text) => add_to_list(CALLS, self.node(), self.kernel.elapsed, &text),
             Output::Ended(ending) => {
                 self.close_line(cx);
                 self.on_end(ending, cx);
             }
             Output::Refused(what) => {
                 self.close_line(cx);
-                refuse(self.node(), self.elapsed, &what);
+                refuse(self.node(), self.kernel.elapsed, &what);
             }
         }
     }
 
     fn close_line(&mut self, cx: &mut Context<'_, Self>) {
         if let Some(line) = self.open_line.close() {
-            self.on_line(Line::new(self.node(), cx.life(), self.elapsed, &line).cut_short(), cx);
+            self.on_line(
+                Line::new(self.node(), cx.life(), self.kernel.elapsed, &line).cut_short(),
+                cx,
+            );
         }
     }
 
     fn on_line(&mut self, line: Line, cx: &mut Context<'_, Self>) {
         let program = &self.version.program;
+        let mut role_changes = Vec::new();
         for role in &program.roles {
-            let has_role = self.roles.contains(role.name);
-            if has_role || role.begins.is_match(line.text()) {
-                if role.ends.is_match(line.text()) {
-                    self.roles.remove(role.name);
-                } else {
-                    self.roles.insert(role.name);
-                }
+            let had_role = self.roles.contains(role.name);
+            let has_role =
+                (had_role || role.begins.is_match(line.text())) && !role.ends.is_match(line.text());
+            if has_role {
+                self.roles.insert(role.name);
+            } else {
+                self.roles.remove(role.name);
+            }
+            if has_role != had_role {
+                role_changes.push(Action::ChangedRole { name: role.name, has_role });
             }
         }
         if !self.is_ready && program.ready.as_ref().is_some_and(|it| it.is_match(line.text())) {
@@ -438,6 +453,9 @@ impl Process {
         let finding =
             is_summary.then(|| escaped(&line.text().replacen("SUMMARY: ", "", 1), MAX_SHOWN_CHARS));
         report(Action::Printed(line), cx);
+        for change in role_changes {
+            report(change, cx);
+        }
         if let Some(finding) = finding {
             self.phase = Phase::Over;
             report(Action::Failed(format!("gets a report from {finding}")), cx);
@@ -462,7 +480,7 @@ impl Process {
         };
         let has_obeyed = is_obedient && matches!(self.phase, Phase::Stopping(_));
         let has_finished = program.may_finish && ending == Ending::Exited(0);
-        let may_be_starting = program.ready.is_none() && self.elapsed < USUAL_START_TIME;
+        let may_be_starting = program.ready.is_none() && self.kernel.elapsed < USUAL_START_TIME;
         let is_unprovoked = cx.life().0 == 1 && !has_obeyed && !self.kernel.has_met_disk_fault();
         let is_planted = self.version.occasion.planted_bug.is_some();
         if is_planted && may_be_starting && is_unprovoked && !has_finished {
@@ -491,7 +509,7 @@ impl Process {
     fn may_stop(&self) -> bool {
         let node = self.node();
         // Many databases stop on purpose when their disk fails, and refuse to start if they miss data.
-        let is_starting = !self.is_ready || self.elapsed - self.started_at < STEADY_TIME;
+        let is_starting = !self.is_ready || self.kernel.elapsed - self.started_at < STEADY_TIME;
         let may_refuse = is_starting && with_run(|run| run.with_lost_data.contains(node));
         // A client is not under test. Once it has worked, it may end when it cannot reach its servers.
         let is_working_client = with_history(node, |history| history.has_worked_as_client);
@@ -519,7 +537,7 @@ impl Process {
 impl Process {
     fn start_client(&mut self) {
         if let Some(client) = &mut self.client {
-            let init = client.start(&self.kernel.net.hosts, self.elapsed);
+            let init = client.start(&self.kernel.net.hosts, self.kernel.elapsed);
             self.kernel.write_input(&init);
         }
     }
@@ -530,7 +548,7 @@ impl Process {
         }
         let node = self.node();
         let Some(client) = &mut self.client else { return };
-        match client.admit(id, request, node, self.elapsed) {
+        match client.admit(id, request, node, self.kernel.elapsed) {
             Admission::Input(line) => self.kernel.write_input(&line),
             Admission::Busy => cx.reply(id, Reply::busy()),
             Admission::Stuck => {
@@ -546,7 +564,7 @@ impl Process {
     fn on_answer(&mut self, bytes: &[u8], cx: &mut Context<'_, Self>) {
         let node = self.node();
         if let Err(what) = with_history(node, |history| history.count_output(bytes)) {
-            refuse(node, self.elapsed, &what);
+            refuse(node, self.kernel.elapsed, &what);
         }
         let Some(client) = &mut self.client else { return };
         match client.read(bytes) {

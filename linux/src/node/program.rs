@@ -58,6 +58,7 @@ pub struct Program {
     pub(super) assumed_start_time: Span,
     /// The time within which it must print the line of `ready`.
     pub(super) max_start_time: Span,
+    pub(super) has_faults_at_start: bool,
     pub(super) is_client: bool,
     pub(super) roles: Vec<Role>,
     pub(super) is_restarted: bool,
@@ -116,6 +117,7 @@ impl Program {
             ready: None,
             assumed_start_time: Span::ZERO,
             max_start_time: MAX_START_TIME,
+            has_faults_at_start: false,
             is_client: false,
             roles: Vec::new(),
             is_restarted: false,
@@ -272,6 +274,11 @@ impl Program {
     /// Sets the time within which the program must print the line of [`Self::ready_when_prints`]. The default is 60 s.
     pub fn ready_within(self, time: Span) -> Self {
         Self { max_start_time: time, ..self }
+    }
+
+    /// Lets faults and clients begin without waiting for this program, so that faults can hit its first start.
+    pub fn faults_at_start(self) -> Self {
+        Self { has_faults_at_start: true, ..self }
     }
 
     /// Says that a program without [`Self::ready_when_prints`] is ready this long after each of its starts. The default is

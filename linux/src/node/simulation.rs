@@ -19,7 +19,7 @@ use interregnum_sim::check::Check;
 use interregnum_sim::cluster::{
     Kernels, OperatingSystem, ProcessorTime, ProgramOutputs, RealPrograms,
 };
-use interregnum_sim::scenario::SocketFault;
+use interregnum_sim::scenario::{SeamTrigger, SocketFault};
 use interregnum_testkit::{Condition, Frontend, NodeKinds, ProgramSupport, Simulation};
 use std::fmt::Debug;
 use std::path::Path;
@@ -303,6 +303,15 @@ impl<M: RunsPrograms> RealPrograms<M> for Support {
             record: |record| Some(&M::as_record(record)?.0),
             ticket: |ticket| Some(&M::as_ticket(ticket)?.0),
             is_line: |fact| line_in::<M>(fact).is_some(),
+        }
+    }
+
+    fn seams_of_facts(&self) -> fn(&M::Fact) -> Option<String> {
+        |fact| match &M::as_fact(fact)?.0 {
+            Action::Printed(line) => Some(SeamTrigger::print_of(line.text())),
+            Action::ChangedRole { name, has_role: true } => Some(SeamTrigger::role_begins(name)),
+            Action::ChangedRole { name, has_role: false } => Some(SeamTrigger::role_ends(name)),
+            _ => None,
         }
     }
 

@@ -96,7 +96,7 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
                 let Some(Fact(action)) = M::as_fact(fact) else { return };
                 self.counts.exercised(now);
                 match action {
-                    Action::Called(_) => {}
+                    Action::ChangedRole { .. } | Action::Called(_) => {}
                     Action::Printed(line) => {
                         log(line.text());
                         with_history(node, |history| history.remember(line.clone()));

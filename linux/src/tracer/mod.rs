@@ -2,11 +2,14 @@
 //!
 //! Linux takes requests only from the thread that has started a process, so nothing here may move to another thread.
 
+mod breakpoints;
 mod filter;
+mod functions;
 mod instructions;
 mod launch;
 mod memory;
 mod pinning;
+mod points;
 mod process;
 mod raw;
 mod signal;
@@ -16,10 +19,12 @@ mod thread;
 mod usage;
 mod vdso;
 
+pub(crate) use breakpoints::{Breakpoints, Site};
 pub(crate) use filter::{Condition, Filter};
 pub(crate) use launch::{Image, STACK_BYTES, launch};
 pub(crate) use memory::Memory;
 pub(crate) use pinning::Pinning;
+pub(crate) use points::points_in;
 pub(crate) use process::{Mapping, Start, TICKS_PER_SECOND, TracedProcess};
 pub(crate) use signal::{Action, SignalInfo};
 pub(crate) use stacks::Binaries;

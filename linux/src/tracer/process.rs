@@ -173,6 +173,17 @@ impl Mapping {
         self.permissions.ends_with('s')
     }
 
+    pub(super) fn is_system_library(&self) -> bool {
+        let file_name = self.name.rsplit('/').next().unwrap_or_default();
+        let starts = ["libc.so", "libc-2", "libpthread", "libstdc++", "ld-linux"];
+        starts.iter().any(|start| file_name.starts_with(start))
+    }
+
+    /// Returns true for the code of a binary or a library. Generated code can change and move.
+    pub(crate) fn is_code(&self) -> bool {
+        self.permissions == "r-xp" && self.name.starts_with('/')
+    }
+
     fn parse(line: &str) -> Option<Self> {
         let mut fields = line.splitn(6, ' ');
         let (start, end) = fields.next()?.split_once('-')?;

@@ -1,6 +1,7 @@
 //! Unwinds the stacks of stopped threads by the `.eh_frame` of their binaries. Go, Java and interpreters keep their own frames
 //! elsewhere, so their stacks are short or name only the interpreter.
 
+use super::functions::{Elf, go_functions};
 use super::{Mapping, Memory, Tracee, word};
 use crate::frames::Frame;
 use addr2line::Context;
@@ -8,14 +9,11 @@ use gimli::{
     BaseAddresses, CfaRule, CieOrFde, Dwarf, EhFrame, EhFrameOffset, EndianRcSlice, LittleEndian,
     RegisterRule, UnwindContext, UnwindSection, X86_64,
 };
-use object::read::elf::ElfFile64;
 use object::{Object, ObjectKind, ObjectSection, ObjectSymbol, SymbolKind};
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 
 const MAX_DEPTH: usize = 64;
-const SYSTEM_LIBRARIES: [&str; 5] =
-    ["/libc.so", "/libc-", "/libpthread", "/libstdc++", "/ld-linux"];
 
 /// The binaries and libraries of one process. Each is read when a stack first needs it.
 pub(crate) struct Binaries {
@@ -57,8 +55,8 @@ impl Binaries {
         for _ in 0..MAX_DEPTH {
             // The address follows the call, so it may already belong to the next line.
             let address = registers.instruction.wrapping_sub(1);
-            let Some((path, binary)) = self.binary_at(address) else { break };
-            let is_in_system_library = SYSTEM_LIBRARIES.iter().any(|name| path.contains(name));
+            let Some((mapping, binary)) = self.binary_at(address) else { break };
+            let is_in_system_library = mapping.is_system_library();
             for (function, place) in binary.functions_at(address) {
                 let mut frame = Frame::default();
                 frame.function = function;
@@ -72,11 +70,11 @@ impl Binaries {
         frames
     }
 
-    fn binary_at(&mut self, address: u64) -> Option<(&str, &Binary)> {
+    fn binary_at(&mut self, address: u64) -> Option<(&Mapping, &Binary)> {
         let path = &self.mappings.iter().find(|it| it.addresses.contains(&word(address)))?.name;
         let first = self.mappings.iter().find(|it| it.name == *path && it.offset == 0)?;
         let binary = self.loaded.entry(path.clone()).or_insert_with(|| Binary::load(first));
-        Some((path, binary.as_ref()?))
+        Some((first, binary.as_ref()?))
     }
 }
 
@@ -84,7 +82,7 @@ impl Binary {
     /// `first` is the mapping with the header of the file.
     fn load(first: &Mapping) -> Option<Self> {
         let bytes = std::fs::read(&first.name).ok()?;
-        let file = ElfFile64::<object::LittleEndian>::parse(&*bytes).ok()?;
+        let file = Elf::parse(&*bytes).ok()?;
         let content_of = |name| {
             file.section_by_name(name)
                 .and_then(|it| it.uncompressed_data().ok())
@@ -101,6 +99,10 @@ impl Binary {
                 symbol.address(),
                 (symbol.size(), symbol.name().unwrap_or_default().to_owned()),
             );
+        }
+        for function in go_functions(&file).unwrap_or_default() {
+            let size = function.addresses.end.saturating_sub(function.addresses.start);
+            symbols.insert(function.addresses.start, (size, function.name.to_owned()));
         }
         let bias =
             if file.kind() == ObjectKind::Dynamic { first.addresses.start as u64 } else { 0 };

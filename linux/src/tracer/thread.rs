@@ -114,20 +114,29 @@ impl Tracee {
                 self.proceed(Until::NextStop, 0)?
             };
             match stop {
-                TraceeStop::Call => return Ok(self.call()),
                 TraceeStop::Signal(SIGSTOP) if *ticks == 0 => return Ok(Event::Computes),
                 TraceeStop::Signal(SIGSTOP) => {
                     *ticks -= 1;
                     suspicion.add_tick();
                 }
-                TraceeStop::Signal(SIGSEGV | SIGBUS | SIGFPE | SIGILL | SIGTRAP) => {
-                    if let Some(event) = self.examine_fault()? {
+                _ => {
+                    if let Some(event) = self.event_of(stop)? {
                         return Ok(event);
                     }
                 }
-                // Signals from outside must not change a run.
-                TraceeStop::Signal(_) | TraceeStop::Other => {}
             }
+        }
+    }
+
+    /// Returns `None` if the thread can just go on.
+    pub(super) fn event_of(&mut self, stop: TraceeStop) -> Result<Option<Event>, Lost> {
+        match stop {
+            TraceeStop::Call => Ok(Some(self.call())),
+            TraceeStop::Signal(SIGSEGV | SIGBUS | SIGFPE | SIGILL | SIGTRAP) => {
+                self.examine_fault()
+            }
+            // Signals from outside must not change a run.
+            TraceeStop::Signal(_) | TraceeStop::Other => Ok(None),
         }
     }
 

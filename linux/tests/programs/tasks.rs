@@ -134,6 +134,18 @@ fn a_program_that_computes_without_end_meets_a_limit() {
 }
 
 #[test]
+fn a_thread_that_polls_and_counts_gives_way_at_the_same_count_in_each_run() {
+    if let Ok(probe) = env::var(INNER_PROBE) {
+        let [first, second] = [0, 0].map(|seed| printed_by(&probe, seed));
+        assert!(first == second && first[0].starts_with("counted "), "{first:?} {second:?}");
+    } else {
+        let name = "tasks::a_thread_that_polls_and_counts_gives_way_at_the_same_count_in_each_run";
+        let output = start_again(name, "polls-and-counts", "1").wait_with_output().unwrap();
+        assert!(String::from_utf8(output.stdout).unwrap().contains("1 passed"));
+    }
+}
+
+#[test]
 fn a_container_that_forbids_tracing_is_told_what_to_allow() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_probe"));
     command.arg("container").arg(env::current_exe().unwrap());

@@ -4,7 +4,7 @@ use super::Cluster;
 use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::event::{DropCause, Event};
 use interregnum_core::{
-    Assertion, DiskError, FileOperation, Machine, NodeId, ProcessId, Span, Window,
+    Assertion, DiskError, FileOperation, Machine, NodeId, ProcessId, Span, ThreadRests, Window,
 };
 use std::num::NonZeroU32;
 
@@ -63,6 +63,10 @@ pub(crate) trait Driver<M: Machine> {
     /// Returns true if the next call of `fault_of_class` with these arguments would return a fault.
     fn foresees_fault(&self, _class: &str, _ends: [NodeId; 2]) -> bool {
         false
+    }
+    /// Returns the fault that lets the threads of this node rest now.
+    fn thread_rests(&self, _: NodeId) -> Option<ThreadRests> {
+        None
     }
     /// Answers a machine's `pick`.
     fn pick(&mut self, process_index: usize, bound: NonZeroU32) -> u32;

@@ -208,6 +208,8 @@ pub struct Cluster<M: Machine> {
     record_kind: fn(&M::Record) -> &'static str,
     affected_records: LiteMap<(u32, &'static str), u64>,
     pub(crate) program_outputs: ProgramOutputs<M>,
+    /// See [`RealPrograms::seams_of_facts`].
+    pub(crate) seam_of_fact: fn(&M::Fact) -> Option<String>,
     pub(crate) program_nodes: NodeSet,
     host_bug: Option<PlantedHostBug<M>>,
     /// The name of the planted bug for `Context::has_bug`, and the number of times that a machine has asked for it.
@@ -307,6 +309,7 @@ impl<M: Machine> Cluster<M> {
             planned_configs: Vec::new(),
             record_kind: |_| "",
             program_outputs: ProgramOutputs::NONE,
+            seam_of_fact: |_| None,
             program_nodes: NodeSet::EMPTY,
             affected_records: LiteMap::new_vec(),
             host_bug: None,

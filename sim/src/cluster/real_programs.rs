@@ -21,6 +21,11 @@ pub trait RealPrograms<M: Machine>: Debug + Send + Sync {
     /// Returns the functions by which faults recognise files and printed lines.
     fn outputs(&self) -> ProgramOutputs<M>;
 
+    /// Returns the function that names the seam of a printed line, or of a change of a role.
+    fn seams_of_facts(&self) -> fn(&M::Fact) -> Option<String> {
+        |_| None
+    }
+
     /// Returns the last writes of a node that loses power, if its disk may lack some of them, such as changes of a mapped file.
     fn take_cached_writes(&self, node: NodeId) -> Vec<(DiskPlace, M::Record)>;
 

@@ -7,7 +7,7 @@
 use super::process::{EffectHandling, Interruption, PlannedInterruption};
 use super::{Cluster, CrashedStep, Driver, Miss, remove_first};
 use crate::cluster::event::{CrashCause, Event, MessageId};
-use crate::scenario::{PathPattern, START_SEAM, SYNC_SEAM, SeamSide};
+use crate::scenario::{PathPattern, START_SEAM, SYNC_SEAM, SeamSide, SeamTrigger};
 use interregnum_core::{Effect, Machine};
 
 /// The name under which faults wait for the common seam `write`. A system may have a `write` of its own.
@@ -111,7 +111,7 @@ impl<M: Machine> Cluster<M> {
         while let Some(watch) = self.seam_watches.get_mut(watch_index) {
             watch_index += 1;
             let is_reached = watch.side == side
-                && seams.contains(&Some(&watch.seam))
+                && seams.iter().flatten().any(|seam| SeamTrigger::is_met(&watch.seam, seam))
                 && watch.process_indices.contains(&process_index)
                 && watch.files.as_ref().zip(path).is_none_or(|(files, path)| files.covers(path))
                 && !(is_needed && watch.interruption.is_some_and(|it| it != Interruption::Pause));
@@ -153,13 +153,16 @@ impl<M: Machine> Cluster<M> {
         effect: Effect<M>,
         driver: &mut impl Driver<M>,
     ) {
-        let mut seams = [None; 2];
+        let mut seams = [None; 3];
+        let of_fact =
+            if let Effect::Fact(fact) = &effect { (self.seam_of_fact)(fact) } else { None };
         let path = self.changed_path(&effect);
         if let EffectHandling::Interruptible(effect_count) =
             self.processes[process_index].effect_handling
         {
             let is_write = matches!(effect, Effect::Write { .. });
-            seams = [self.seam_of(process_index, &effect, driver), is_write.then_some(ANY_WRITE)];
+            let own = self.seam_of(process_index, &effect, driver);
+            seams = [own, is_write.then_some(ANY_WRITE), of_fact.as_deref()];
             let planned = &mut self.processes[process_index].planned_interruptions;
             let interruption = remove_first(planned, |next| next.after_effects <= effect_count);
             let at_seam =

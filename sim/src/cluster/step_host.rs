@@ -97,6 +97,7 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
             preview.address_changes = self.cluster.network.address_changes;
             preview.is_cut_off = self.cluster.network.is_cut_off(node, preview.nodes);
             preview.has_disk_faults = self.driver.has_disk_faults();
+            preview.thread_rests = self.driver.thread_rests(node);
             preview.lacks_descriptors =
                 self.driver.foresees_fault(SocketFault::NoDescriptors.class(), [node, node]);
         }

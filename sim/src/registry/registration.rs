@@ -60,7 +60,13 @@ impl<S: System> Registration<S> {
             };
         let mut seams = S::SEAMS;
         if system.real_programs().is_some() {
-            seams = [seams, &SeamTrigger::RARE_CHANGES, &[SeamTrigger::PRINT]].concat().leak();
+            let mut all = [seams, &SeamTrigger::RARE_CHANGES, &[SeamTrigger::PRINT]].concat();
+            let is_role = |word: &&&str| system.node_kinds().iter().all(|kind| kind.name != **word);
+            for role in system.target_words().iter().filter(is_role) {
+                all.push(SeamTrigger::role_begins(role).leak());
+                all.push(SeamTrigger::role_ends(role).leak());
+            }
+            seams = all.leak();
         }
         Self {
             target_words: names(system.target_words(), &Members::TARGET_WORDS),

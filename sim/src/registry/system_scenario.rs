@@ -10,6 +10,7 @@ use crate::registry::live::{
 use crate::registry::{PreparedScenario, warnings};
 use crate::run::WALL_CLOCK_READ;
 use crate::run::configured_system::WithSetup;
+use crate::run::lessons::Attempts;
 use crate::run::monitor::{Cancelled, Monitor, NoMonitor};
 use crate::run::outcome::Outcome;
 use crate::run::panics::{as_silent_as_here, with_silent_panics};
@@ -206,9 +207,17 @@ impl<S: System> SystemScenario<S> {
             }
         };
         system.set_shared_values(seed, &|| rehearse(0, None));
-        let run = || result = Some(self.run_here(seed, fork, recorder.take(), monitor));
-        system.isolate(seed, &|| rehearse(seed, fork), &mut as_silent_as_here(run));
-        result.expect("`isolate` makes the run")
+        let mut attempts = Attempts::default();
+        loop {
+            let run = || {
+                let recorder = recorder.as_mut().map(|it| &mut **it as &mut dyn Recorder);
+                result = attempts.make(|| self.run_here(seed, fork, recorder, monitor));
+            };
+            system.isolate(seed, &|| rehearse(seed, fork), &mut as_silent_as_here(run));
+            if let Some(result) = result {
+                return result;
+            }
+        }
     }
 
     /// Runs the scenario with the random settings that `seed` chooses, or replays its history if it has one.

@@ -24,6 +24,7 @@ pub(crate) mod faults;
 mod highlights;
 pub mod latency;
 mod leader_counts;
+pub mod lessons;
 pub mod monitor;
 pub(crate) mod observers;
 mod operator;
@@ -190,6 +191,9 @@ fn equip<S: System>(
     if let Some(outputs) = system.program_outputs() {
         cluster.program_outputs = outputs;
         cluster.program_nodes = system.program_nodes(setup);
+    }
+    if let Some(programs) = system.real_programs() {
+        cluster.seam_of_fact = programs.seams_of_facts();
     }
     cluster.readiness = system.readiness(setup);
     let round_trip = setup.scenario.network.delay.mean.0.times(2).max(Span::millis(1));

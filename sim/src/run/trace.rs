@@ -4,6 +4,7 @@
 //! example, the delivery of a message names its sending. So a reader can follow causes through a trace without knowing
 //! the protocol.
 
+use super::lessons::TRACED_LINES;
 use crate::check::{EventName, View};
 use crate::cluster::clock::{ClockChange, TrueTime};
 use crate::cluster::event::{Client, Event, MessageId};
@@ -132,6 +133,8 @@ pub(crate) struct Tracer<'r, M: Machine> {
     pub(crate) recorder: &'r mut dyn Recorder,
     describe_state: fn(&M) -> String,
     line_count: u64,
+    /// The lines that the recorder has got in earlier attempts at this run.
+    known_line_count: u64,
     bug_count: u64,
     origins: Origins,
     held: HeldActivities,
@@ -139,12 +142,26 @@ pub(crate) struct Tracer<'r, M: Machine> {
     shown_states: LiteMap<ProcessId, (String, u64)>,
 }
 
+impl<M: Machine> Drop for Tracer<'_, M> {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            TRACED_LINES.set(self.line_count.max(self.known_line_count));
+        }
+    }
+}
+
 impl<'r, M: Machine> Tracer<'r, M> {
+    /// Returns true if the recorder has already got all that happens now.
+    pub(crate) const fn is_repeating(&self) -> bool {
+        self.line_count < self.known_line_count
+    }
+
     pub(crate) fn new(recorder: &'r mut dyn Recorder, describe_state: fn(&M) -> String) -> Self {
         Self {
             recorder,
             describe_state,
             line_count: 0,
+            known_line_count: TRACED_LINES.get(),
             bug_count: 0,
             origins: Origins::default(),
             held: HeldActivities::default(),
@@ -181,6 +198,9 @@ impl<'r, M: Machine> Tracer<'r, M> {
     }
 
     fn pass_on(&mut self, now: TrueTime, process: ProcessId, activities: Vec<Activity>) {
+        if self.is_repeating() {
+            return;
+        }
         for activity in activities {
             self.recorder.take_activity(now.0, process, activity);
         }
@@ -200,7 +220,9 @@ impl<'r, M: Machine> Tracer<'r, M> {
         let marked_cause = marked_cause.map(|line_count| u64::from(line_count.get() - 1));
         let cause =
             self.origins.add_line(Origin { line: line_number, at: now }, marked_cause, event);
-        if !self.recorder.wants(line_number, now.0, fingerprint) {
+        if line_number < self.known_line_count
+            || !self.recorder.wants(line_number, now.0, fingerprint)
+        {
             return;
         }
         match event {
@@ -256,7 +278,9 @@ impl<'r, M: Machine> Tracer<'r, M> {
     }
 
     pub(crate) fn note(&mut self, words: std::fmt::Arguments<'_>, is_whole_step: bool) {
-        self.recorder.take_note(self.line_count.saturating_sub(1), words, is_whole_step);
+        if !self.is_repeating() {
+            self.recorder.take_note(self.line_count.saturating_sub(1), words, is_whole_step);
+        }
     }
 
     fn report_bug(&mut self, cluster: &Cluster<M>) {
@@ -292,7 +316,7 @@ impl<'r, M: Machine> Tracer<'r, M> {
             self.pass_on(view.now(), process, held);
         }
         let Some(machine) = view.machine(process) else { return };
-        if !self.recorder.wants_step_end() {
+        if self.is_repeating() || !self.recorder.wants_step_end() {
             return;
         }
         let with_time =

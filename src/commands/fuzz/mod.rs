@@ -24,6 +24,7 @@ use crate::exit::{CommandError, CommandResult, Exit};
 use crate::input;
 use crate::io::Io;
 use crate::output::report_folder::remove_report;
+use crate::workload::describe_untried;
 use findings::RETRY_SEEDS;
 use interregnum_core::Fingerprint;
 use interregnum_reports::ScenarioSummary;
@@ -108,6 +109,11 @@ impl<'s> CampaignPlan<'s> {
         };
         scenarios.retain(|(_, loaded)| can_be_fuzzed(&loaded.scenario));
         let left_out = total - scenarios.len();
+        if let Some(note) = scenarios.iter().find_map(|(_, it)| describe_untried(&it.scenario))
+            && !args.output.quiet
+        {
+            io.print_note_line(&note);
+        }
         if scenarios.is_empty() {
             let message = match left_out {
                 0 => input::no_scenarios_message(program, &args.paths),

@@ -6,6 +6,7 @@ use crate::kernel::call::{Call, Channel, OnSignal, Outcome, Stop};
 use crate::tracer::{Start, TracedProcess, Tracee};
 use libc::*;
 use nix::errno::Errno;
+use std::rc::Rc;
 
 /// The most that one node has at a time. A process that has ended counts until its parent has waited for it.
 const MAX_PROCESSES: usize = 256;
@@ -126,6 +127,11 @@ impl Kernel {
             arguments: parent.arguments.clone(),
             environment: parent.environment.clone(),
             nice: parent.nice,
+            stops: if shares_memory {
+                Rc::clone(&parent.stops)
+            } else {
+                Rc::new((*parent.stops).clone())
+            },
             creator: Some(call.thread),
             real: Some(real),
             memory_owner: if shares_memory { parent.memory_owner } else { id },

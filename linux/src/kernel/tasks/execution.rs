@@ -1,6 +1,7 @@
 //! Starts programs. Each gets a new real process, so the first program of a node and a later one begin alike.
 
 use super::{Pid, Process, SignalSet, Tid, thread_name};
+use crate::kernel::breakpoints::SharedStops;
 use crate::kernel::call::{Call, Channel, Outcome, Stop};
 use crate::kernel::files::Executable;
 use crate::kernel::{Kernel, USER, dispatch};
@@ -130,8 +131,12 @@ impl Kernel {
         self.remove_all_threads(id);
         self.remove_timers(id, false);
         self.forget_async_io(id);
+        if let Some(rests) = &mut self.rests {
+            rests.forget_process(id);
+        }
         let process = self.process_mut(id);
         process.real = Some(real);
+        process.stops = SharedStops::default();
         process.memory_owner = id;
         process.program = binary.path;
         process.arguments = request.arguments;

@@ -17,6 +17,7 @@ pub(super) use signals::{SignalInfo, SignalSet};
 pub(super) use timers::TimerName;
 
 use super::Kernel;
+use super::breakpoints::SharedStops;
 use super::call::{Call, Channel};
 use super::files::ProcessFiles;
 use super::io::DescriptorTable;
@@ -63,6 +64,7 @@ pub(super) struct Process {
     pub(super) started_at: Span,
     /// True from a signal such as `SIGSTOP` to the next `SIGCONT`.
     pub(super) is_stopped: bool,
+    pub(super) stops: SharedStops,
     /// `None` only until the first process has its program.
     real: Option<TracedProcess>,
     /// The process whose memory this one uses. That is another one only from `vfork` to `execve`.
@@ -99,6 +101,7 @@ impl Process {
             shared_mappings: None,
             creator: None,
             is_stopped: false,
+            stops: SharedStops::default(),
             real: None,
             memory_owner: id,
             group: id,
@@ -132,6 +135,8 @@ pub(super) struct Thread {
     pub(super) busy_time: Span,
     /// The number of times that it has yielded or spun since it last waited.
     pub(super) yields: u64,
+    /// The number of breakpoints that it has stepped over since its last call.
+    pub(super) passes: u64,
     pub(super) name: [u8; 16],
     mask: SignalSet,
     /// It stands in for `mask` during a call such as `ppoll`.
@@ -188,6 +193,7 @@ impl Kernel {
             fails_after_stop: false,
             busy_time: Span::ZERO,
             yields: 0,
+            passes: 0,
             name,
             mask,
             temporary_mask: None,

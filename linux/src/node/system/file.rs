@@ -80,6 +80,9 @@ with_program_fields! {
         /// The time after which a server without `ready_when_prints` counts as ready. The default is three seconds.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub(super) ready_after: Option<Duration>,
+        /// True if faults and clients do not wait until this server is ready, so that faults can hit its first start.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub(super) faults_at_start: bool,
         /// Roles such as `leader`, by their names. Faults aim at them, and reports show them.
         #[serde(default)]
         pub(super) roles: BTreeMap<String, RoleLines>,

@@ -124,6 +124,7 @@ impl ProgramReader<'_> {
         program: &mut Program,
     ) {
         program.is_restarted = server.restarted;
+        program.has_faults_at_start = server.faults_at_start;
         program.level = if server.posix_files { Level::Posix } else { Level::Linux };
         program.assumed_start_time = server.ready_after.map_or(ASSUMED_START_TIME, |time| time.0);
         if server.ready_after.is_some() && server.ready_when_prints.is_some() {

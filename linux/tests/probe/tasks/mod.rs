@@ -2,12 +2,19 @@
 
 mod clocks;
 mod processes;
+mod races;
 mod rare_waits;
 mod signals;
 mod threads;
 
-pub(crate) const PROBES: &[&[crate::Probe]] =
-    &[clocks::PROBES, processes::PROBES, rare_waits::PROBES, signals::PROBES, threads::PROBES];
+pub(crate) const PROBES: &[&[crate::Probe]] = &[
+    clocks::PROBES,
+    processes::PROBES,
+    races::PROBES,
+    rare_waits::PROBES,
+    signals::PROBES,
+    threads::PROBES,
+];
 
 /// An address that is never mapped.
 const NOWHERE: usize = 8;

@@ -24,6 +24,25 @@ fn a_program_without_a_line_can_be_ready_after_a_time() {
 }
 
 #[test]
+fn a_fault_can_hit_the_first_start() {
+    let lines = timeline(ticking().faults_at_start(), [during(Fault::crash(0.into()), 1500, 1000)]);
+    assert_eq!(lines[0], "2 45 ready ;;");
+}
+
+#[test]
+fn a_fault_can_wait_for_a_text_and_for_a_role() {
+    for (seam, last) in [
+        ("print:ck 3", "1 50 tick 3"),
+        ("leader-begins", "1 40 tick 2"),
+        ("leader-ends", "1 60 tick 4"),
+    ] {
+        let program = ticking().role("leader", "tick 2", "tick 4");
+        let lines = timeline(program, [during(Fault::crash(0.into()).after(seam), 0, 1000)]);
+        assert_eq!(lines.iter().rfind(|line| line.starts_with("1 ")).unwrap(), last);
+    }
+}
+
+#[test]
 fn a_paused_program_goes_on_afterwards() {
     let lines = timeline(ticking(), [during(Fault::pause(0.into()), 1500, 2000)]);
     assert_eq!(lines[1..4], ["1 30 tick 1", "1 55 tick 2", "1 65 tick 3"]);
@@ -202,7 +221,7 @@ fn default_faults_last_twenty_seconds_reset_connections_and_restart_nodes_seldom
     let plans = Vec::from_iter((0..200).map(|seed| test.explicit(seed).unwrap()));
     let has_reset = |plan: &Scenario| plan.faults.iter().any(|it| it.socket_fault().is_some());
     assert!(plans.iter().all(|plan| plan.duration.unwrap().0 == Span::secs(20)));
-    assert!((100..180).contains(&plans.iter().filter(|plan| has_reset(plan)).count()));
+    assert!((20..70).contains(&plans.iter().filter(|plan| has_reset(plan)).count()));
     let faults = plans.iter().flat_map(|plan| &plan.faults);
     let stops = faults.filter(|fault| fault.crash.is_some() || fault.power_loss.is_some()).count();
     assert!((3..13).contains(&(stops / plans.len())), "{stops}");

@@ -9,6 +9,7 @@ mod faults;
 mod lines;
 mod processor_time;
 mod recovery;
+mod rests;
 mod starts;
 
 use crate::support::*;

@@ -474,5 +474,7 @@ kinds! {
         old_replies "old-replies" OldReplies(LinkShare) in Replies,
         /// Replies are kept back until their receiver sends a similar request.
         withheld_replies "withheld-replies" WithheldReplies(AffectedLinks) in Replies,
+        /// Single threads of real programs rest at locks, atomic instructions and system calls, while the others go on.
+        thread_rests "thread-rests" ThreadRests(AffectedNodes) in Programs,
     }
 }

@@ -84,3 +84,39 @@ impl SeamTrigger {
         self.within.map_or(Span::MAX, |within| within.0)
     }
 }
+
+/// The seams of real programs that have a role or a text in their names.
+impl SeamTrigger {
+    const PRINT_PREFIX: &str = "print:";
+
+    /// Returns the seam at which a program has printed that it takes a role, such as `leader-begins`.
+    #[must_use]
+    pub fn role_begins(role: &str) -> String {
+        format!("{role}-begins")
+    }
+
+    /// Returns the seam at which a program has printed that it gives a role up, such as `leader-ends`.
+    #[must_use]
+    pub fn role_ends(role: &str) -> String {
+        format!("{role}-ends")
+    }
+
+    /// Returns the seam at which a program prints a line that contains this text.
+    #[must_use]
+    pub fn print_of(text: &str) -> String {
+        format!("{}{text}", Self::PRINT_PREFIX)
+    }
+
+    pub(crate) fn awaited_text(&self) -> Option<&str> {
+        self.seam.strip_prefix(Self::PRINT_PREFIX)
+    }
+
+    /// Returns true if a fault that waits for the seam `awaited` begins at the seam `reached`.
+    #[must_use]
+    pub fn is_met(awaited: &str, reached: &str) -> bool {
+        match [awaited, reached].map(|seam| seam.strip_prefix(Self::PRINT_PREFIX)) {
+            [Some(text), Some(line)] => line.contains(text),
+            _ => awaited == reached,
+        }
+    }
+}

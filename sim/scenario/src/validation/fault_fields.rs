@@ -64,7 +64,8 @@ impl FaultFields<'_, '_> {
     }
 
     pub(super) fn check_trigger(&mut self, when: &SeamTrigger, fault: &Fault) {
-        self.check_name("seam", "seam", &when.seam, |names| {
+        let name = if when.awaited_text().is_some() { SeamTrigger::PRINT } else { &when.seam };
+        self.check_name("seam", "seam", name, |names| {
             [seams_with(names.seams), vec![SeamTrigger::FIRST_START]].concat()
         });
         if when.nth == 0 {
@@ -85,12 +86,15 @@ impl FaultFields<'_, '_> {
 
     /// Checks a named kind. A file that gives it in its carrier can set fields which the kind does not have.
     fn check_named(&mut self, kind: NamedKind, ratio: Option<Ratio>, has_peer: bool) {
-        use NamedKind::{NewAddress, NoDescriptors, SignalTerm};
+        use NamedKind::{NewAddress, NoDescriptors, SignalTerm, ThreadRests};
         self.checker.check_named_kind(&self.path_of("only.class"), kind);
+        if kind == ThreadRests && ratio != Some(Ratio::ONE) {
+            self.report("ratio", "the seed chooses the places of rests", Some("use `100%`"));
+        }
         if kind == SignalTerm && ratio != Some(Ratio::ONE) {
             self.report("ratio", "each target gets the signal", Some("use `100%`"));
         }
-        if has_peer && [SignalTerm, NewAddress, NoDescriptors].contains(&kind) {
+        if has_peer && [SignalTerm, ThreadRests, NewAddress, NoDescriptors].contains(&kind) {
             self.report("only.peer", "this fault hits a node, not a link", Some("leave it out"));
         }
     }

@@ -29,6 +29,7 @@ impl<S: System> Run<'_, S> {
         use FaultKind::*;
         let ends_at = self.end_of(onset.fault_index);
         let delay = DelayDistribution::new;
+        let named_kind = self.plan.faults[onset.fault_index as usize].fault.named_kind();
         match onset.kind {
             Crash(_) => self.stop_processes(onset, Interruption::Crash),
             Pause(pause) if pause.clock_stops => self.suspend(onset.fault_index, onset.affected),
@@ -38,8 +39,10 @@ impl<S: System> Run<'_, S> {
                 self.stop_processes(onset, Interruption::Power);
             }
             Partition(_) => self.cut_links(onset),
-            Loss(_) if self.plan.faults[onset.fault_index as usize].fault.is_sigterm() => {
-                self.send_sigterm(&onset)
+            Loss(_) if named_kind == Some(NamedKind::SignalTerm) => self.send_sigterm(&onset),
+            Loss(_) if named_kind == Some(NamedKind::ThreadRests) => {
+                let seed = onset.rng.clone().word();
+                self.add_link_fault(onset, LinkEffect::ThreadRests(seed, ends_at))
             }
             Loss(share) => self.add_link_fault(onset, LinkEffect::Loss(share.ratio)),
             Duplication(share) => self.add_link_fault(onset, LinkEffect::Duplication(share.ratio)),

@@ -56,6 +56,9 @@ pub(super) fn explain(
 
 fn describe_named(kind: NamedKind) -> Option<&'static str> {
     let reason = match (kind.family(), kind) {
+        (_, NamedKind::ThreadRests) => {
+            "no thread reached a chosen place; only nodes with several threads or processes have rests"
+        }
         (FaultFamily::Programs, _) => "no real program of its target was running",
         (FaultFamily::Store, _) => "it hit no request to which it applies",
         (_, NamedKind::TcpReset) => "it hit no packet of an open connection with another node",

@@ -115,7 +115,9 @@ impl<S: System> Run<'_, S> {
             programs.see_power_failure(node, at, before, &self.cluster.readable_image(node));
         lost_changes.sort();
         let failure = PowerFailure { at_ns: now.0, node, losses, fault_index, lost_changes };
-        if let Some(tracer) = &mut self.timeline.observers.tracer {
+        if let Some(tracer) = &mut self.timeline.observers.tracer
+            && !tracer.is_repeating()
+        {
             tracer.recorder.take_power_failure(failure);
         }
     }

@@ -1,6 +1,7 @@
 //! Generates random faults. Two seeds in three get episodes, and few other faults. The others get many independent faults.
 //! For those, each seed chooses which kinds occur, how often, for how long and how strong they are (swarm testing).
-//! They find the bugs that no episode foresees. With shared disks, only one seed in three gets episodes.
+//! They find the bugs that no episode foresees. With shared disks, only one seed in three gets episodes. With three or more
+//! real servers, five in six do.
 
 use super::cluster_info::ClusterInfo;
 use super::fault_generator::FaultGenerator;
@@ -9,7 +10,7 @@ use super::stable_period::StablePeriod;
 use super::stopped_nodes::tolerated_stops;
 use super::{FaultList, THIRD_PPM, episodes, hung_disks};
 use crate::cluster::rng::{RandomSource, SeededRng};
-use crate::scenario::{Chaos, ChaosKind, ChaosLimits, Duration, MemberChange, Ratio};
+use crate::scenario::{Chaos, ChaosKind, ChaosLimits, Duration, MemberChange, NamedKind, Ratio};
 use interregnum_core::Span;
 
 /// The lowest number of kinds in a run with independent faults, if that many are allowed.
@@ -50,7 +51,12 @@ pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64)
         && cluster.allows(ChaosKind::Partition)
         && cluster.allows(ChaosKind::Crash);
     // They also look for the quorums among computers, so they find less where shared disks form them.
-    let dense_share = if cluster.has_shared_disks { 2 * THIRD_PPM } else { THIRD_PPM };
+    let dense_share = match cluster.has_shared_disks {
+        true => 2 * THIRD_PPM,
+        // A cluster of real servers hardly works in a dense run.
+        false if cluster.program_nodes.len() >= 3 => THIRD_PPM / 2,
+        false => THIRD_PPM,
+    };
     let is_dense = plan_rng.chance(Ratio::ppm(dense_share)) || !suits_episodes;
     let kinds_on = choose_kinds(cluster, is_dense, &mut plan_rng);
     for &kind in &cluster.kinds {
@@ -82,6 +88,9 @@ pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64)
     if cluster.allows(ChaosKind::HungDisk) && plan_rng.chance(Ratio::ppm(250_000)) {
         generated.add_hung_disks(cluster, seed);
     }
+    if cluster.allows_named(NamedKind::ThreadRests) {
+        generated.add_rests(cluster, seed);
+    }
     if cluster.random_changes > 0 {
         generated.add_changes(chaos, cluster, plan_rng);
     }
@@ -91,6 +100,9 @@ pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64)
     generated
         .untolerated_kinds
         .extend(kinds.filter(|kind| is_untolerated(*kind, chaos.limits, &cluster.tolerance)));
+    if cluster.has_programs() && cluster.has_calls {
+        generated.add_warm_up(cluster, seed);
+    }
     generated.faults.sort_by_key(|fault| fault.at);
     generated.add_stable_period(chaos, cluster, seed);
     generated.limit_stopped_nodes(chaos, cluster);
@@ -142,6 +154,36 @@ impl RandomFaults {
         }
         self.faults.extend(faults);
         self.changes = changes;
+    }
+
+    /// Adds rests of threads to half of the runs. A race needs a cluster that works, so some of these runs lose most other faults.
+    fn add_rests(&mut self, cluster: &ClusterInfo<'_>, seed: u64) {
+        let mut rng = SeededRng::new(seed, RandomSource::Chaos(u8::MAX - 2));
+        if !cluster.kinds.is_empty() && rng.chance(Ratio::ppm(500_000)) {
+            return;
+        }
+        if cluster.program_nodes.len() > 1 && rng.chance(Ratio::ppm(THIRD_PPM)) {
+            self.faults.retain(|_| rng.chance(Ratio::ppm(100_000)));
+            self.options.push(("faults beside rests".to_owned(), "only a tenth".to_owned()));
+        }
+        self.faults.extend(episodes::programs::random_rests(cluster, rng));
+    }
+
+    /// Delays the faults of most runs. A real server is often ready before its first election, and faults need data to destroy.
+    fn add_warm_up(&mut self, cluster: &ClusterInfo<'_>, seed: u64) {
+        let mut rng = SeededRng::new(seed, RandomSource::Chaos(u8::MAX - 3));
+        let length = cluster.chaos_length;
+        if rng.chance(Ratio::ppm(150_000)) {
+            return;
+        }
+        let delay = rng.between(length.mul_div_floor(1, 20), length.mul_div_floor(1, 8));
+        self.faults.retain_mut(|fault| {
+            // These faults may aim at a first start.
+            if fault.at.0 > Span::ZERO || fault.when.is_none() {
+                fault.at.0 = fault.at.0 + delay;
+            }
+            fault.at.0 < length
+        });
     }
 
     fn list_named_kinds(&mut self, cluster: &ClusterInfo<'_>) {

@@ -99,6 +99,14 @@ impl<'s> ClusterInfo<'s> {
                 requested_kinds.push(kind);
             }
         }
+        // A rest is the pause of one thread.
+        if system.has_real_programs()
+            && is_allowed(&ChaosKind::Pause)
+            && !scenario.has_exact_kinds()
+            && !requested_kinds.contains(&NamedKind::ThreadRests)
+        {
+            requested_kinds.push(NamedKind::ThreadRests);
+        }
         let is_of_messages = |it: &&str| {
             *it != MessageFilter::OLD_REPLIES
                 && !service_faults.contains(it)

@@ -28,7 +28,7 @@ use crate::cluster::{
 use crate::run::observers::Observers;
 use crate::scenario::{Disks, Network, Ratio};
 use alarms::{Alarm, AlarmAction};
-use interregnum_core::{Machine, NodeId, ProcessId, Span, Window};
+use interregnum_core::{Machine, NodeId, ProcessId, Span, ThreadRests, Window};
 use std::collections::VecDeque;
 use std::num::{NonZeroU32, NonZeroU64};
 
@@ -311,6 +311,10 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
 
     fn foresees_fault(&self, class: &str, ends: [NodeId; 2]) -> bool {
         self.link_faults.iter().any(|fault| fault.would_hit(class, ends))
+    }
+
+    fn thread_rests(&self, node: NodeId) -> Option<ThreadRests> {
+        self.link_faults.iter().find_map(|fault| fault.thread_rests(node, self.time()))
     }
 
     fn pick(&mut self, process_index: usize, bound: NonZeroU32) -> u32 {

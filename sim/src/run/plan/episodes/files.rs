@@ -30,7 +30,7 @@ pub(in crate::run::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: Seeded
         script.wait_within(round.mul_div_floor(1, 2));
         // A program that is in use reaches a frequent seam within this time.
         let within = round.mul_div_floor(1, 6).clamp(Span::micros(1), Span::secs(1));
-        let node = program_node(&mut script);
+        let node = script.program_node();
         match script.up_to(if has_errors { 8 } else { 4 }) {
             1 | 2 => power_failure(&mut script, node, within),
             3 | 4 => power_failure_in_recovery(&mut script, node, within),
@@ -44,11 +44,6 @@ pub(in crate::run::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: Seeded
         }
     }
     script.faults
-}
-
-fn program_node(script: &mut Script<'_>) -> u8 {
-    let nodes = Vec::from_iter(script.cluster.program_nodes.iter());
-    script.rng.choose(&nodes).map_or(0, |node| node.0)
 }
 
 /// Returns the moment after a program has told the world something.
@@ -70,7 +65,7 @@ fn power_failure_at(
     }
     let mut target = Target::from(node);
     if script.cluster.program_nodes.len() > 1 && script.percent(40) {
-        target = Target::Nodes(script.cluster.program_nodes.iter().map(|node| node.0).collect());
+        target = script.programs();
     }
     when_at(node, script.power_loss(target), moment, nth, within)
 }
@@ -145,7 +140,7 @@ fn at_rare_change(script: &mut Script<'_>, seam: &'static str, has_errors: bool)
     if script.percent(70) {
         script.wait_within(length.mul_div_floor(3, 4));
     }
-    let node = program_node(script);
+    let node = script.program_node();
     let moment = (SeamSide::After, seam);
     let nth = script.one_of([1, 1, 1, 2, 3, 5]);
     if has_errors && script.percent(30) {

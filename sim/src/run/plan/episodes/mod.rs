@@ -5,6 +5,7 @@
 //! faults wait for writes, syncs and starts, and its times are multiples of the scenario's round trip.
 
 pub(super) mod changes;
+mod elections;
 pub(super) mod files;
 mod kinds;
 mod outputs;
@@ -55,6 +56,12 @@ const OUTPUT_EPISODES: [Episode; 5] = [
     ("wrong clocks", 4, ChaosKind::ClockRate, outputs::wrong_clocks),
     ("wrong clocks", 1, ChaosKind::ClockStep, outputs::wrong_clocks),
 ];
+/// These are for three or more real servers. All but the first need a role.
+const ELECTION_EPISODES: [Episode; 3] = [
+    ("rival candidates", 6, ChaosKind::Crash, elections::rival_candidates),
+    ("stale leaders", 14, ChaosKind::Partition, elections::stale_leader),
+    ("short terms", 18, ChaosKind::Crash, elections::short_terms),
+];
 const STALLED_WRITERS: Episode =
     ("stalled writers", 24, ChaosKind::Pause, services::stalled_writer);
 const CUT_NOTICES: &str = "notices cut during a change";
@@ -72,7 +79,12 @@ pub(super) fn random_faults(
     let all = EPISODES.iter().chain(output_episodes);
     let has_writers = !cluster.service_faults.is_empty();
     let writer_episodes: &[Episode] = if has_writers { &[STALLED_WRITERS] } else { &[] };
-    let all = all.chain(writer_episodes);
+    let election_episodes = match cluster.program_nodes.len() {
+        0..3 => &[],
+        _ if cluster.roles.is_empty() => &ELECTION_EPISODES[..1],
+        _ => &ELECTION_EPISODES[..],
+    };
+    let all = all.chain(writer_episodes).chain(election_episodes);
     let weighted = all.filter(fits).flat_map(|episode| std::iter::repeat_n(episode, episode.1));
     let weighted = Vec::from_iter(weighted);
     let mut script =
@@ -85,7 +97,8 @@ pub(super) fn random_faults(
             chosen = vec![*script.rng.choose(&weighted)?, *script.rng.choose(&weighted)?];
             script.longest = random_longest_time(cluster, &mut script.rng);
         }
-        if count == 0 {
+        // TCP turns lost and held packets into long silences.
+        if count == 0 && (!cluster.has_programs() || script.percent(50)) {
             add_background(&mut script);
         }
         let (name, .., episode) = script.rng.choose(&chosen)?;
@@ -124,7 +137,7 @@ fn random_longest_time(cluster: &ClusterInfo<'_>, rng: &mut SeededRng) -> Span {
     let times =
         [cluster.round_trip.times(16), unit.times(64), unit.times(64), unit.times(128), slowest];
     let time = if cluster.has_programs() {
-        programs::random_longest_time(rng).max(slowest)
+        programs::random_longest_time(rng).max(slowest.mul_div_floor(1, 2))
     } else {
         rng.choose(&times).copied().unwrap_or(slowest)
     };

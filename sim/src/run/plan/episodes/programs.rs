@@ -1,19 +1,22 @@
-//! The times that suit real programs, and their restarts by `SIGTERM`.
+//! The times that suit real programs, their restarts by `SIGTERM`, and the rests of their threads.
 //!
 //! Real servers have timeouts of about a second, whatever the network. They also need seconds of real time for each start.
 
 use super::script::Script;
 use crate::cluster::rng::SeededRng;
-use crate::scenario::{Fault, Target};
+use crate::run::plan::FaultList;
+use crate::run::plan::cluster_info::ClusterInfo;
+use crate::scenario::{Fault, NamedKind, Target};
 use interregnum_core::Span;
 
 /// The shortest mean time between two independent faults of one kind, and their shortest mean length.
 pub(in crate::run::plan) const MIN_MEAN_GAP: Span = Span::secs(2);
 pub(in crate::run::plan) const MIN_MEAN_LENGTH: Span = Span::millis(200);
 
-/// Chooses the pace of episodes. With most of these, half of the long faults outlast a timeout of a second and the election.
+/// Chooses the pace of episodes. The shorter times suit fast elections. With the longer ones, half of the long faults outlast
+/// a timeout of a second and the election.
 pub(super) fn random_longest_time(rng: &mut SeededRng) -> Span {
-    let times = [2, 4, 5, 5].map(Span::secs);
+    let times = [1, 2, 2, 3, 4, 5].map(Span::secs);
     rng.choose(&times).copied().unwrap_or(times[0])
 }
 
@@ -36,4 +39,18 @@ pub(super) fn add_sigterms(script: &mut Script<'_>) {
         let pause = script.long().max(MIN_MEAN_GAP);
         script.wait(length + pause);
     }
+}
+
+/// Lets threads rest in most quarters of a run. Each of these faults chooses its own places and lengths.
+pub(in crate::run::plan) fn random_rests(cluster: &ClusterInfo<'_>, rng: SeededRng) -> FaultList {
+    let longest = cluster.chaos_length.mul_div_floor(1, 4);
+    let mut script = Script { cluster, rng, longest, now: Span::ZERO, faults: Vec::new() };
+    let skipped = script.up_to(8);
+    for quarter in 1..=4 {
+        if quarter != skipped {
+            script.add(NamedKind::ThreadRests.on(script.programs(), 100), longest);
+        }
+        script.wait(longest);
+    }
+    script.faults
 }

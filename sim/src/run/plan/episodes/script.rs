@@ -80,6 +80,16 @@ impl Script<'_> {
         Target::Nodes((0..self.cluster.member_count).filter(|own| *own != node).collect())
     }
 
+    pub(super) fn programs(&self) -> Target {
+        Target::Nodes(self.cluster.program_nodes.iter().map(|node| node.0).collect())
+    }
+
+    /// Returns a node with a real program. There must be one.
+    pub(super) fn program_node(&mut self) -> u8 {
+        let nodes = Vec::from_iter(self.cluster.program_nodes.iter());
+        self.rng.choose(&nodes).map_or(0, |node| node.0)
+    }
+
     /// Returns this moment of a sync, or the moment after a write if the disks are shared. Their syncs are no seam.
     pub(super) const fn at_disk(&self, moment: Moment) -> Moment {
         if self.cluster.has_shared_disks { (SeamSide::After, WRITE_SEAM) } else { moment }
@@ -193,13 +203,19 @@ pub(super) fn random_delay(min: Span, spread: Span) -> Delay {
 }
 
 /// Lets a fault wait for a seam.
-pub(super) fn when(fault: Fault, (side, seam): Moment, nth: u32, within: Span) -> Fault {
+pub(super) fn when(fault: Fault, (side, seam): (SeamSide, &str), nth: u32, within: Span) -> Fault {
     let when = SeamTrigger { seam: seam.to_owned(), side, nth, within: Some(Duration(within)) };
     Fault { when: Some(when), ..fault }
 }
 
 /// Lets a fault wait until `node` reaches a seam, and then hit its own targets.
-pub(super) fn when_at(node: u8, fault: Fault, moment: Moment, nth: u32, within: Span) -> Fault {
+pub(super) fn when_at(
+    node: u8,
+    fault: Fault,
+    moment: (SeamSide, &str),
+    nth: u32,
+    within: Span,
+) -> Fault {
     Fault { reached_by: Some(node.into()), ..when(fault, moment, nth, within) }
 }
 

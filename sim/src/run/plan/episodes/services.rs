@@ -5,7 +5,9 @@ use super::script::{Script, of_class, when, when_at};
 use crate::cluster::rng::SeededRng;
 use crate::run::plan::FaultList;
 use crate::run::plan::cluster_info::ClusterInfo;
-use crate::scenario::{Fault, FaultFamily, NamedKind, SeamSide, SeamTrigger, SocketFault, Target};
+use crate::scenario::{
+    ChaosKind, Fault, FaultFamily, NamedKind, SeamSide, SeamTrigger, SocketFault, Target,
+};
 use interregnum_core::Span;
 
 /// Chooses some classes. Each hits a few requests of the whole run, or many of one node for a while.
@@ -39,13 +41,14 @@ pub(in crate::run::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: Seeded
             _ => {}
         }
     }
+    // These faults can hide the bugs that need a long connection, or a cluster that works. Real servers recover slowly.
+    let is_sparing = cluster.has_programs() && cluster.allows(ChaosKind::Partition);
     for fault in cluster.requested_kinds.iter().filter_map(|kind| kind.socket_fault()) {
-        // Some runs go without the fault, because it can hide the bugs that need a long connection.
-        if cluster.kinds.is_empty() || script.percent(70) {
+        if cluster.kinds.is_empty() || script.percent(if is_sparing { 20 } else { 70 }) {
             add_socket_fault(&mut script, fault);
         }
     }
-    if cluster.allows_named(NamedKind::SignalTerm) {
+    if cluster.allows_named(NamedKind::SignalTerm) && (!is_sparing || script.percent(25)) {
         add_sigterms(&mut script);
     }
     for &kind in &cluster.requested_kinds {

@@ -1,0 +1,225 @@
+//! Decides where threads rest while the fault `thread-rests` lasts. Linux can stall any thread at any time.
+//!
+//! A *place* is a point in the code, or one side of a system call. The fault's seed chooses some places. A thread that reaches
+//! one rests there, and the place is then closed for a while. So rare places get as many rests as hot ones.
+
+use super::tasks::{Pid, Tid};
+use super::time::Alarm;
+use super::waits::name_of;
+use super::{Kernel, Output};
+use crate::frames::frames_of_user;
+use crate::tracer::{Binaries, Site, points_in};
+use interregnum_core::{Activity, Fingerprint, LocalTime, Span, ThreadRests};
+use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
+use std::collections::{BTreeMap, BTreeSet};
+use syscalls::Sysno;
+
+/// The seed chooses one of these as the longest rest, in milliseconds. A race needs a rest that lasts until the next request.
+/// An expired lease needs seconds.
+const LONGEST_RESTS: [u64; 10] = [4, 32, 32, 128, 128, 128, 512, 512, 2_000, 5_000];
+/// The seed chooses one in so many places.
+const PLACES_PER_CHOICE: [u64; 5] = [1, 2, 4, 4, 8];
+/// Places in runtimes and at waits are chosen so much less often.
+const RUNTIME_RARITY: u64 = 16;
+/// About the most breakpoints of a process. Each takes some microseconds of real time to set.
+const MAX_BREAKPOINTS: u64 = 3_000;
+/// The shortest mean time for which a place is closed. It bounds the cost of short rests.
+const MIN_CLOSED_TIME: Span = Span::millis(50);
+/// A process with one thread gets its breakpoints at this age, when it has loaded its libraries.
+const LOADING_TIME: Span = Span::millis(100);
+/// The low bits of the stack pointer tell the callers of a system call apart. Stacks are aligned to at least this size.
+const STACK_ALIGNMENT: u64 = 2_048;
+
+/// The state of the present fault.
+pub(super) struct Rests {
+    seed: u64,
+    ends_at: LocalTime,
+    longest: Span,
+    places_per_choice: u64,
+    rng: SeededRng,
+    /// The places that threads have reached, each with the time at which it opens again.
+    opening_times: BTreeMap<u64, LocalTime>,
+    /// The chosen points of the processes that have their breakpoints.
+    sites: BTreeMap<Pid, BTreeMap<u64, Site>>,
+    /// The breakpoints that must be set again, each with its time.
+    closed_sites: BTreeSet<(Pid, LocalTime, u64)>,
+    /// Only a run whose steps are read fills this.
+    binaries: BTreeMap<Pid, Binaries>,
+    has_rested: bool,
+}
+
+#[derive(Clone, Copy)]
+pub(super) enum CallSide {
+    Before,
+    After,
+}
+
+impl Rests {
+    fn new(seed: u64, seed_of_life: u64) -> Self {
+        // All nodes and lives have the same places.
+        let mut common = SeededRng::new(seed, RandomSource::Plan);
+        Self {
+            seed,
+            ends_at: LocalTime(0),
+            longest: Span::millis(common.choose(&LONGEST_RESTS).copied().unwrap_or(1)),
+            places_per_choice: common.choose(&PLACES_PER_CHOICE).copied().unwrap_or(1),
+            rng: SeededRng::new(seed ^ seed_of_life, RandomSource::Workload),
+            opening_times: BTreeMap::new(),
+            sites: BTreeMap::new(),
+            closed_sites: BTreeSet::new(),
+            binaries: BTreeMap::new(),
+            has_rested: false,
+        }
+    }
+
+    fn chooses(&self, place: u64, rarity: u64) -> bool {
+        let hash = Fingerprint::of(&(self.seed, place)).0;
+        hash.is_multiple_of(u128::from(self.places_per_choice * rarity))
+    }
+
+    /// Returns the end of a rest at a chosen place, unless that is closed.
+    fn draw(&mut self, place: u64, now: LocalTime) -> Option<LocalTime> {
+        if now >= self.ends_at || self.opening_times.get(&place).is_some_and(|at| now < *at) {
+            return None;
+        }
+        let is_any_length = self.rng.word().is_multiple_of(8);
+        let shortest =
+            if is_any_length { Span::micros(2) } else { self.longest.mul_div_floor(1, 8) };
+        let end = now.after(self.rng.log_uniform(shortest, self.longest)).min(self.ends_at);
+        // The mean rest takes less than half of the longest. So about two threads rest at a time, however many places there are.
+        let mean_closed = self.longest.mul_div_floor(self.opening_times.len() as u64 + 1, 5);
+        let closed = self.rng.between(Span::ZERO, mean_closed.max(MIN_CLOSED_TIME).times(2));
+        self.opening_times.insert(place, end.after(closed));
+        self.has_rested = true;
+        Some(end)
+    }
+
+    pub(super) fn forget_process(&mut self, process: Pid) {
+        self.sites.remove(&process);
+        self.binaries.remove(&process);
+    }
+
+    /// Learns that the breakpoint at this address is removed.
+    pub(super) fn on_removal(&mut self, process: Pid, address: u64) {
+        if let Some(opens_at) = self.opening_times.get(&address) {
+            self.closed_sites.insert((process, *opens_at, address));
+        }
+    }
+}
+
+impl Kernel {
+    /// Call this in each step.
+    pub(crate) fn follow_rests(&mut self, fault: Option<ThreadRests>) {
+        let now = self.now();
+        self.rests.take_if(|rests| fault.is_none_or(|fault| fault.seed != rests.seed));
+        if let Some(fault) = fault {
+            let rests = self.rests.get_or_insert_with(|| Rests::new(fault.seed, self.launch.seed));
+            rests.ends_at = now.after(fault.time_left);
+        }
+    }
+
+    /// Returns true if a rest has begun since the last call.
+    pub(crate) fn take_has_rested(&mut self) -> bool {
+        self.rests.as_mut().is_some_and(|rests| std::mem::take(&mut rests.has_rested))
+    }
+
+    /// Returns the breakpoints that the process of this thread must get before it runs.
+    pub(super) fn take_due_sites(&mut self, id: Tid) -> Vec<Site> {
+        let process = self.thread(id).process;
+        let now = self.now();
+        let Some(rests) = &mut self.rests else { return Vec::new() };
+        let Some(sites) = rests.sites.get(&process) else { return self.choose_sites(process) };
+        let due = (process, LocalTime(0), 0)..=(process, now, u64::MAX);
+        let due = rests.closed_sites.extract_if(due, |_| true);
+        due.filter_map(|(.., address)| sites.get(&address).copied()).collect()
+    }
+
+    fn choose_sites(&mut self, id: Pid) -> Vec<Site> {
+        let process = self.process(id);
+        let has_loaded = self.uptime() - process.started_at >= LOADING_TIME;
+        if self.threads.len() == 1 || (process.threads.len() == 1 && !has_loaded) {
+            return Vec::new();
+        }
+        let points = points_in(&self.mappings(id));
+        let Some(rests) = &mut self.rests else { return Vec::new() };
+        let own_count = points.iter().filter(|point| !point.is_in_runtime).count() as u64;
+        let thinning = 1 + own_count / (MAX_BREAKPOINTS * rests.places_per_choice);
+        let mut sites = BTreeMap::new();
+        for point in points {
+            let rarity = if point.is_in_runtime { RUNTIME_RARITY } else { 1 };
+            if rests.chooses(point.site.address, rarity * thinning) {
+                sites.insert(point.site.address, point.site);
+            }
+        }
+        rests.sites.entry(id).or_insert(sites).values().copied().collect()
+    }
+
+    /// Returns the end of the rest that begins at this breakpoint, if one does.
+    pub(super) fn draw_rest_at(&mut self, id: Tid, address: u64) -> Option<LocalTime> {
+        let process = self.thread(id).process;
+        self.rests.as_ref()?.sites.get(&process)?.get(&address)?;
+        self.draw_rest(id, address)
+    }
+
+    /// Lets a thread take its next turn at once, or after a rest.
+    pub(super) fn go_on_at_call(&mut self, id: Tid, number: Sysno, side: CallSide) {
+        match self.draw_rest_at_call(id, number, side) {
+            Some(end) => self.set_alarm(Alarm::Thread(id), Some(end)),
+            None => self.wake_thread(id),
+        }
+    }
+
+    fn draw_rest_at_call(&mut self, id: Tid, number: Sysno, side: CallSide) -> Option<LocalTime> {
+        use Sysno::*;
+        let rests = self.rests.as_ref().filter(|_| self.threads.len() > 1)?;
+        let depth = self.threads.get(&id)?.tracee.stack_pointer() % STACK_ALIGNMENT;
+        // The highest bit keeps it apart from the addresses of points.
+        let place =
+            1 << 63 | u64::from(number.id().unsigned_abs()) << 16 | depth << 1 | side as u64;
+        let is_of_runtime = matches!(
+            number,
+            futex
+                | nanosleep
+                | clock_nanosleep
+                | sched_yield
+                | epoll_wait
+                | epoll_pwait
+                | poll
+                | epoll_ctl
+                | setsockopt
+                | fcntl
+                | rt_sigprocmask
+                | rt_sigreturn
+                | getpid
+                | tgkill
+        );
+        // Calls are more than points, and most gaps with a call also have a point.
+        if !rests.chooses(place, if is_of_runtime { 2 * RUNTIME_RARITY } else { 2 }) {
+            return None;
+        }
+        self.draw_rest(id, place)
+    }
+
+    fn draw_rest(&mut self, id: Tid, place: u64) -> Option<LocalTime> {
+        let now = self.now();
+        let end = self.rests.as_mut()?.draw(place, now)?;
+        if self.net.tells_activities() {
+            self.tell_rest(id, end.since(now));
+        }
+        Some(end)
+    }
+
+    fn tell_rest(&mut self, id: Tid, length: Span) {
+        let Some(mut rests) = self.rests.take() else { return };
+        let thread = self.thread(id);
+        let binaries = rests.binaries.entry(thread.process);
+        let binaries = binaries.or_insert_with(|| Binaries::new(self.mappings(thread.process)));
+        let length = Span::micros(length.as_nanos().div_ceil(1_000));
+        let mut words = format!("lets {} rest for {length}", name_of(thread));
+        if let Some(frame) = frames_of_user(&binaries.stack_of(&thread.tracee)).first() {
+            words += &format!(" in {frame}");
+        }
+        self.outputs.push(Output::Activity(Activity::Undergoes(words)));
+        self.rests = Some(rests);
+    }
+}

@@ -1,0 +1,127 @@
+//! The episodes that aim at the elections of real servers.
+//!
+//! The timeouts of these servers are unknown. So faults wait for a change of a role where they can, and come at the pace of
+//! the system. The clients are nodes of their own, so a server can lose its peers and keep its clients.
+
+use super::kinds::SYNCED;
+use super::script::{Script, only, when, when_at};
+use crate::scenario::{Fault, SeamSide, SeamTrigger, Target};
+use interregnum_core::Span;
+
+fn holder_of(role: &str) -> Target {
+    Target::Any { word: role.to_owned(), other_than: None }
+}
+
+/// Returns a fault that cuts the links between `nodes` and `peers`, and no others.
+fn cut(nodes: Target, peers: Target) -> Fault {
+    only(Fault::loss(nodes, 100), None, Some(peers))
+}
+
+/// A leader loses its peers, but not its clients. The first client often only reads, so it has no reason to leave that leader,
+/// while the others write to the next one.
+pub(super) fn stale_leader(script: &mut Script<'_>) {
+    let Some(role) = script.rng.choose(&script.cluster.roles) else { return };
+    let leader = holder_of(role);
+    let away = script.long() + script.long();
+    let servers = script.cluster.program_nodes;
+    let client =
+        (0..script.cluster.member_count).find(|node| servers.iter().all(|it| it.0 != *node));
+    match client {
+        Some(client) if script.percent(50) => {
+            let side = Target::Together(vec![leader.clone(), client.into()]);
+            script.add(Fault::isolate(side), away);
+        }
+        _ => script.add(cut(leader.clone(), script.programs()), away),
+    }
+    if script.percent(25) {
+        script.add(Fault::pause(leader.clone()), away.mul_div_floor(2, 3));
+    }
+    // The last answers of the peers arrive meanwhile.
+    script.wait(script.cluster.round_trip.times(2));
+    if script.percent(60) {
+        // A lease on the wall clock then lasts longer.
+        script.add(Fault::clock_step_back(leader, away.times(4)), away);
+    }
+    script.wait(away);
+}
+
+/// Several leaders in a row are hit just after they have won. Each leaves a term with entries that few others have.
+pub(super) fn short_terms(script: &mut Script<'_>) {
+    let Some(role) = script.rng.choose(&script.cluster.roles) else { return };
+    let seam = SeamTrigger::role_begins(role);
+    let won = (SeamSide::After, seam.as_str());
+    let within = script.long() + script.long();
+    let first = depose(script, holder_of(role));
+    let length = script.long();
+    script.add(first, length);
+    let form = script.up_to(4);
+    for nth in 1..=script.up_to(if form == 1 { 4 } else { 2 }) {
+        if form == 1 {
+            let stop = script.stop(script.programs());
+            let down = script.any_time();
+            script.add(when(stop, won, nth, within), down);
+            continue;
+        }
+        for node in script.cluster.program_nodes.iter() {
+            let length = if form == 2 { script.short().times(2) } else { script.long() };
+            let [half, _] = script.halves(node.0);
+            let fault = match form {
+                // The new leader serves clients before any peer has answered it.
+                2 => only(Fault::clog(node.0.into()), None, Some(script.programs())),
+                3 => cut(node.0.into(), script.programs()),
+                _ => cut(node.0.into(), half),
+            };
+            script.add(when_at(node.0, fault, won, nth, within), length);
+        }
+    }
+    script.wait(within);
+    if script.percent(25) {
+        restart_with_latecomer(script);
+    }
+}
+
+fn depose(script: &mut Script<'_>, leader: Target) -> Fault {
+    if script.percent(50) { script.stop(leader) } else { cut(leader, script.programs()) }
+}
+
+/// All servers restart, and the others must elect a leader without one of them.
+fn restart_with_latecomer(script: &mut Script<'_>) {
+    let stop = script.stop(script.programs());
+    script.add_brief(stop);
+    let latecomer = script.program_node();
+    let late = script.long();
+    script.add(Fault::crash(latecomer.into()), late);
+    script.wait(late);
+}
+
+/// Two candidates stand at once, and cannot hear each other. Both ask one voter, which may restart between its answers.
+pub(super) fn rival_candidates(script: &mut Script<'_>) {
+    let voter = script.program_node();
+    let mut rivals = Vec::from_iter(script.cluster.program_nodes.iter().map(|node| node.0));
+    rivals.retain(|node| *node != voter);
+    script.rng.shuffle(&mut rivals);
+    let second = Target::Nodes(rivals.split_off(rivals.len() / 2));
+    let first = Target::Nodes(rivals);
+    // After this, no server leads.
+    let down = script.add_brief(Fault::crash(script.programs()));
+    let start = script.short();
+    script.wait(down + start);
+    // The timeouts of the rivals end during their pause. The voter has just started, so its own does not.
+    let paused = script.long();
+    for rival in [first.clone(), second.clone()] {
+        script.add(Fault::pause(rival), paused);
+    }
+    script.add(Fault::crash(voter.into()), (paused - start).max(Span::micros(1)));
+    script.wait(paused);
+    let apart = script.long();
+    script.add(cut(first, second.clone()), apart);
+    let late = script.short();
+    script.add(only(Fault::clog(second), None, Some(voter.into())), late);
+    if script.percent(70) {
+        let stop = script.stop(voter.into());
+        let moment = script.one_of([SYNCED, (SeamSide::After, SeamTrigger::SEND)]);
+        let nth = script.up_to(4);
+        script.add_brief(when_at(voter, stop, moment, nth, apart));
+    }
+    script.wait(apart);
+}
