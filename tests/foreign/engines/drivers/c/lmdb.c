@@ -19,6 +19,8 @@ void engine_open(bool syncs) {
     check(mdb_env_create(&environment));
     check(mdb_env_set_mapsize(environment, MAP_BYTES));
     check(mdb_env_open(environment, ".", syncs ? 0 : MDB_NOSYNC, 0644));
+    // LMDB does not sync a new file. If a power failure tears its first two pages, LMDB can never open it again.
+    check(mdb_env_sync(environment, 1));
     engine_begin();
     check(mdb_dbi_open(transaction, NULL, 0, &db));
     engine_commit();
