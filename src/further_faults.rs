@@ -59,7 +59,7 @@ impl FurtherFaults {
         names
     }
 
-    /// Returns `chaos.kinds`, or `None` for the default.
+    /// Returns `chaos.kinds`, or `None` for the default. A list replaces the default kinds of real programs, so it repeats them.
     pub(crate) fn with_default_kinds(self) -> Option<Vec<AnyKind>> {
         use AnyKind::*;
         if self == Self::default() {

@@ -66,7 +66,7 @@ impl Batch {
 
 impl Disk {
     fn group(&self, volume: u8, file: Option<FileId>) -> Group {
-        Group { volume, file: file.filter(|_| self.separates_files) }
+        Group { volume, file: if self.separates_files { file } else { None } }
     }
 
     pub(crate) fn group_of(&self, file: FileId) -> Group {
@@ -142,7 +142,7 @@ impl Disk {
     fn sync_group(&mut self, group: Group, path: Arc<str>) -> SyncId {
         let batch = self.unsynced.remove(&group).unwrap_or_default();
         let number = self.next_sync();
-        let covered = Some(group).filter(|_| self.separates_files);
+        let covered = if self.separates_files { Some(group) } else { None };
         let ticket = Ticket { number, path, is_for_name: false, group: covered };
         self.begin_sync(group.volume, batch, ticket)
     }

@@ -171,7 +171,10 @@ impl Kernel {
 
     fn draw_rest_at_call(&mut self, id: Tid, number: Sysno, side: CallSide) -> Option<LocalTime> {
         use Sysno::*;
-        let rests = self.rests.as_ref().filter(|_| self.threads.len() > 1)?;
+        let rests = self.rests.as_ref()?;
+        if self.threads.len() <= 1 {
+            return None;
+        }
         let depth = self.threads.get(&id)?.tracee.stack_pointer() % STACK_ALIGNMENT;
         // The highest bit keeps it apart from the addresses of points.
         let place =
