@@ -1,6 +1,7 @@
 //! The clients of all workloads. Each makes one request at a time, and never repeats it.
 
 use crate::final_reads::FinalReads;
+use crate::fresh_keys::FreshKeys;
 use crate::habits::Habits;
 use crate::load::{Callers, Kind, Load};
 use crate::protocol::{Reply, Request};
@@ -22,6 +23,10 @@ pub struct Clients {
     load: Load,
     callers: Callers,
     habits: Habits,
+    /// `None` if the clients use only the keys below `load.keys`.
+    fresh_keys: Option<FreshKeys>,
+    /// The key of the latest acknowledged update.
+    updated_key: Option<u64>,
     /// The clients whose latest request had no result.
     unserved: BTreeSet<Client>,
     /// The keys that no client has asked for since the latest outage, which may have been a failover.
@@ -57,6 +62,8 @@ impl Clients {
             load,
             callers,
             habits: Habits::STEADY,
+            fresh_keys: None,
+            updated_key: None,
             unserved: BTreeSet::new(),
             keys_to_read: BTreeSet::new(),
             next_value: FIRST_VALUE,
@@ -79,6 +86,12 @@ impl Clients {
     pub const fn naming_servers(mut self) -> Self {
         self.names_servers = true;
         self
+    }
+
+    /// Lets some seeds use further keys than `load.keys` while the faults last.
+    #[must_use]
+    pub fn with_fresh_keys(self) -> Self {
+        Self { fresh_keys: Some(FreshKeys::beginning_at(self.load.keys.into())), ..self }
     }
 
     fn choose_node(&self, client: Client, rng: &mut SeededRng) -> NodeId {
@@ -116,7 +129,7 @@ impl Clients {
             (Kind::LinKv, _, 0..8) if !self.habits.only_reads(client) => {
                 self.choose_update(key, choice)
             }
-            (Kind::LinKv, ..) => Request::Read { key },
+            (Kind::LinKv, ..) => Request::Read { key: self.choose_read_key(key, rng) },
             (Kind::Set, false, 1..) => Request::Add(value),
             // One more element shows that adding works again, and that a complete read is not from a deposed leader.
             (Kind::Set, true, 8..) if self.acknowledging.is_empty() || !has_written => {
@@ -128,8 +141,23 @@ impl Clients {
         }
     }
 
+    fn choose_read_key(&self, drawn_key: u64, rng: &mut SeededRng) -> u64 {
+        if self.habits.follows_updates
+            && let Some(key) = self.updated_key
+            && rng.word().is_multiple_of(2)
+        {
+            return key;
+        }
+        self.fresh_keys.as_ref().map_or(drawn_key, |keys| keys.random(rng))
+    }
+
     /// Returns a request of `lin-kv` for a `choice` below 8. It is a read if any update could hide a loss.
     fn choose_update(&self, drawn_key: u64, choice: u64) -> Request {
+        let (drawn_key, choice) = match &self.fresh_keys {
+            Some(keys) if keys.needs_write() => (keys.present(), 0),
+            Some(keys) => (keys.present(), choice.max(3)),
+            None => (drawn_key, choice),
+        };
         let writable_key = match &self.final_reads {
             Some(final_reads) => final_reads.writable_key(drawn_key),
             None => Some(drawn_key),
@@ -178,6 +206,12 @@ impl Clients {
                 let slower = now.since(since).mul_div_floor(1, 8).min(SLOW_READ_PAUSE);
                 random_pause(pause.max(slower), rng)
             }
+            // Hundreds of these reads may be left.
+            (Request::Read { key }, Some(_))
+                if key >= self.load.keys.into() && reply.is_result_of(request) =>
+            {
+                random_pause(pause.mul_div_floor(1, 8), rng)
+            }
             _ => self.habits.pause(random_pause(pause, rng), pause, now),
         }
     }
@@ -187,7 +221,8 @@ impl Clients {
         if !has_result {
             self.unserved.insert(client);
         } else if self.unserved.remove(&client) && self.callers.are_local() {
-            self.keys_to_read.clone_from(&self.used_keys);
+            self.keys_to_read =
+                self.used_keys.range(..u64::from(self.load.keys)).copied().collect();
         }
     }
 
@@ -219,6 +254,7 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
         if let Callers::Local(nodes) = self.callers {
             self.habits = Habits::random(nodes.len(), context.rng());
         }
+        self.fresh_keys.take_if(|_| !self.habits.has_fresh_keys);
         for client in 0..Workload::<M>::clients(self) {
             let pause = random_pause(self.load.pause.0, context.rng());
             context.set_alarm(Client(client), pause);
@@ -234,6 +270,8 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
         self.used_keys.extend(request.key());
         if let Request::Read { key } = request {
             self.keys_to_read.remove(&key);
+        } else if let Some(keys) = self.fresh_keys.as_mut().filter(|_| !request.is_read()) {
+            keys.count_update();
         }
         let id = context.call(client, ProcessId::main(node), request);
         let is_calm = self.calm_since.is_some();
@@ -268,6 +306,9 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
             final_reads.on_result(source, key);
         }
         self.follow_outages(client, reply.is_result_of(request));
+        if reply.is_update() {
+            self.updated_key = request.key();
+        }
         let acquisition = self.unreleased.get(&client).copied();
         match (request, reply) {
             (Request::Read { key }, &Reply::ReadOk(Some(value)))
@@ -312,5 +353,6 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
     fn on_calm(&mut self, context: &mut ClientContext<'_, M>) {
         self.calm_since = Some(context.now());
         self.habits = Habits::STEADY;
+        self.fresh_keys = None;
     }
 }

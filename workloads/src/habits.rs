@@ -9,11 +9,15 @@ const RECURRING_VALUES: u64 = 3;
 pub(crate) struct Habits {
     /// The clients make their requests at the same moments, which races need.
     has_bursts: bool,
-    /// Pauses take a quarter of their time.
-    is_hasty: bool,
+    /// Pauses are divided by this.
+    haste: u64,
     /// Two such times with requests are followed by one without, in which leases and idle connections end.
     quiet_time: Option<Span>,
     has_one_key: bool,
+    /// Updates move on to new keys, so that no later update hides a loss.
+    pub(crate) has_fresh_keys: bool,
+    /// Half of the reads ask for the key of the latest acknowledged update, which a replica is most likely to lack.
+    pub(crate) follows_updates: bool,
     /// An update that is applied twice shows only if its value has come back in between.
     has_recurring_values: bool,
     /// The first client only reads, so it can stay with a deposed leader.
@@ -23,22 +27,27 @@ pub(crate) struct Habits {
 impl Habits {
     pub(crate) const STEADY: Self = Self {
         has_bursts: false,
-        is_hasty: false,
+        haste: 1,
         quiet_time: None,
         has_one_key: false,
+        has_fresh_keys: false,
+        follows_updates: false,
         has_recurring_values: false,
         has_reader: false,
     };
 
     pub(crate) fn random(client_count: u32, rng: &mut SeededRng) -> Self {
         let quiet_time = rng.log_uniform(Span::millis(500), Span::secs(3));
+        let haste = 1 << (rng.word() % 4);
         let mut percent = |share: u64| rng.word() % 100 < share;
         Self {
             has_bursts: percent(40),
-            is_hasty: percent(40),
+            haste,
             quiet_time: percent(20).then_some(quiet_time),
-            has_one_key: percent(25),
-            has_recurring_values: percent(15),
+            has_one_key: percent(30),
+            has_fresh_keys: percent(50),
+            follows_updates: percent(60),
+            has_recurring_values: percent(25),
             has_reader: percent(40) && client_count >= 3,
         }
     }
@@ -58,10 +67,9 @@ impl Habits {
 
     /// Changes a pause that was drawn with this mean.
     pub(crate) fn pause(self, drawn: Span, mean: Span, now: TrueTime) -> Span {
-        let divisor = if self.is_hasty { 4 } else { 1 };
-        let mut end = now.0 + drawn.as_nanos() / divisor;
+        let mut end = now.0 + drawn.as_nanos() / self.haste;
         if self.has_bursts {
-            let period = (mean.as_nanos() / divisor).max(1);
+            let period = (mean.as_nanos() / self.haste).max(1);
             end = (now.0 + 1).next_multiple_of(period);
         }
         if let Some(quiet_time) = self.quiet_time

@@ -13,6 +13,7 @@
 mod checks;
 mod clients;
 mod final_reads;
+mod fresh_keys;
 mod habits;
 mod load;
 mod protocol;

@@ -49,7 +49,7 @@ pub struct Load {
     pub pause: Duration,
     /// The time after which a client gives up. The outcome of its request is then unknown.
     pub timeout: Duration,
-    /// The number of keys, for `lin-kv`.
+    /// The number of keys, for `lin-kv`. If a test of programs does not set it, some seeds use 100 further keys.
     #[schemars(range(max = 1_000))]
     pub keys: u32,
     /// The time for which a client asks for the lock, for `lock`. It should be longer than a failover.

@@ -2,6 +2,9 @@
 //!
 //! A *place* is a point in the code, or one side of a system call. The fault's seed chooses some places. A thread that reaches
 //! one rests there, and the place is then closed for a while. So rare places get as many rests as hot ones.
+//!
+//! A race needs other threads that work, and requests that get through. So about one thread of a node rests at a
+//! time. A place that is reached before the next rest is due only closes.
 
 use super::tasks::{Pid, Tid};
 use super::time::Alarm;
@@ -16,15 +19,15 @@ use syscalls::Sysno;
 
 /// The seed chooses one of these as the longest rest, in milliseconds. A race needs a rest that lasts until the next request.
 /// An expired lease needs seconds.
-const LONGEST_RESTS: [u64; 10] = [4, 32, 32, 128, 128, 128, 512, 512, 2_000, 5_000];
+const LONGEST_RESTS: [u64; 10] = [16, 64, 64, 128, 128, 512, 1_500, 1_500, 1_500, 4_000];
 /// The seed chooses one in so many places.
 const PLACES_PER_CHOICE: [u64; 5] = [1, 2, 4, 4, 8];
 /// Places in runtimes and at waits are chosen so much less often.
 const RUNTIME_RARITY: u64 = 16;
 /// About the most breakpoints of a process. Each takes some microseconds of real time to set.
 const MAX_BREAKPOINTS: u64 = 3_000;
-/// The shortest mean time for which a place is closed. It bounds the cost of short rests.
-const MIN_CLOSED_TIME: Span = Span::millis(50);
+/// The shortest mean time until the next place of a node opens. It bounds the cost of short rests.
+const MIN_OPENING_GAP: Span = Span::millis(4);
 /// A process with one thread gets its breakpoints at this age, when it has loaded its libraries.
 const LOADING_TIME: Span = Span::millis(100);
 /// The low bits of the stack pointer tell the callers of a system call apart. Stacks are aligned to at least this size.
@@ -37,6 +40,7 @@ pub(super) struct Rests {
     longest: Span,
     places_per_choice: u64,
     rng: SeededRng,
+    next_rest_at: LocalTime,
     /// The places that threads have reached, each with the time at which it opens again.
     opening_times: BTreeMap<u64, LocalTime>,
     /// The chosen points of the processes that have their breakpoints.
@@ -64,6 +68,7 @@ impl Rests {
             longest: Span::millis(common.choose(&LONGEST_RESTS).copied().unwrap_or(1)),
             places_per_choice: common.choose(&PLACES_PER_CHOICE).copied().unwrap_or(1),
             rng: SeededRng::new(seed ^ seed_of_life, RandomSource::Workload),
+            next_rest_at: LocalTime(0),
             opening_times: BTreeMap::new(),
             sites: BTreeMap::new(),
             closed_sites: BTreeSet::new(),
@@ -82,13 +87,22 @@ impl Rests {
         if now >= self.ends_at || self.opening_times.get(&place).is_some_and(|at| now < *at) {
             return None;
         }
+        // About two places open during a rest, however many there are.
+        let opening_gap = self.longest.mul_div_floor(1, 4).max(MIN_OPENING_GAP);
+        let mean_closed = opening_gap.times(self.opening_times.len() as u64 + 1);
+        let closed = self.rng.between(Span::ZERO, mean_closed.times(2));
+        self.opening_times.insert(place, now.after(closed));
+        if now < self.next_rest_at {
+            return None;
+        }
         let is_any_length = self.rng.word().is_multiple_of(8);
         let shortest =
-            if is_any_length { Span::micros(2) } else { self.longest.mul_div_floor(1, 8) };
-        let end = now.after(self.rng.log_uniform(shortest, self.longest)).min(self.ends_at);
-        // The mean rest takes less than half of the longest. So about two threads rest at a time, however many places there are.
-        let mean_closed = self.longest.mul_div_floor(self.opening_times.len() as u64 + 1, 5);
-        let closed = self.rng.between(Span::ZERO, mean_closed.max(MIN_CLOSED_TIME).times(2));
+            if is_any_length { Span::micros(2) } else { self.longest.mul_div_floor(1, 4) };
+        let length = self.rng.log_uniform(shortest, self.longest);
+        let end = now.after(length).min(self.ends_at);
+        // Half of the rests may overlap the next one.
+        self.next_rest_at =
+            now.after(self.rng.between(length.mul_div_floor(1, 4), length.mul_div_floor(7, 4)));
         self.opening_times.insert(place, end.after(closed));
         self.has_rested = true;
         Some(end)

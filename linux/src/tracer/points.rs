@@ -116,11 +116,15 @@ fn find_points(file: &Elf<'_>) -> Points {
         let instructions = finder.decode(function);
         for (index, instruction) in instructions.iter().enumerate() {
             let Some(kind) = finder.synchronisation_of(instruction) else { continue };
+            // A jump is the stub of an imported function, whose callers have their own points.
+            if instruction.mnemonic() == Mnemonic::Jmp {
+                continue;
+            }
             let mut addresses = Vec::new();
             if kind != Synchronisation::Releases {
                 addresses.push(instruction.ip());
             }
-            if kind != Synchronisation::Acquires && instruction.mnemonic() != Mnemonic::Jmp {
+            if kind != Synchronisation::Acquires {
                 addresses.extend(instructions.get(index + 1).map(Instruction::ip));
             }
             for address in addresses {

@@ -14,6 +14,7 @@ use crate::run::lessons::Attempts;
 use crate::run::monitor::{Cancelled, Monitor, NoMonitor};
 use crate::run::outcome::Outcome;
 use crate::run::panics::{as_silent_as_here, with_silent_panics};
+use crate::run::plan::failover;
 use crate::run::staging::{StagedDeployment, stage};
 use crate::run::trace::Recorder;
 use crate::run::{plan, rerun, run};
@@ -24,11 +25,14 @@ use crate::system::{RandomSettings, Recommendation, RunTotals, Setup, System, Ti
 use interregnum_core::encoded::EncodableMachine;
 use interregnum_core::{LocalTime, NodeSet, Span};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
+use std::thread;
 
 /// The virtual time of a trial run, and its largest number of events.
 const TRIAL_DURATION: Span = Span::secs(3);
 const MAX_TRIAL_EVENTS: u64 = 100_000;
+/// That of a main thread.
+const TRIAL_STACK_BYTES: usize = 8 << 20;
 
 /// The largest number of attempts to find random settings that the system accepts.
 const MAX_ATTEMPTS: u32 = 32;
@@ -63,6 +67,8 @@ pub(super) struct SystemScenario<S: System> {
     planted_bug: Option<&'static PlantedBug>,
     search_functions: Option<SearchFunctions<S>>,
     pub(super) as_live: Option<AsLive<S>>,
+    /// The result of [`Self::measure_failover`].
+    failover_time: OnceLock<Option<Span>>,
 }
 
 impl<S: System> SystemScenario<S> {
@@ -89,6 +95,7 @@ impl<S: System> SystemScenario<S> {
             planted_bug,
             search_functions,
             as_live: None,
+            failover_time: OnceLock::new(),
         };
         prepared.check_sizes(&mut mistakes);
         if scenario.choices.is_some() && search_functions.is_none() {
@@ -186,6 +193,33 @@ impl<S: System> SystemScenario<S> {
         catch_unwind(AssertUnwindSafe(trial)).ok().flatten().unwrap_or(true)
     }
 
+    fn failover_time(&self) -> Option<Span> {
+        *self.failover_time.get_or_init(|| self.measure_failover())
+    }
+
+    /// Makes the trial of [`failover`], if all nodes are real programs and they have a role.
+    fn measure_failover(&self) -> Option<Span> {
+        if self.system.program_nodes(&self.setup()).len() < self.scenario.cluster.nodes.into() {
+            return None;
+        }
+        let kinds = self.system.node_kinds();
+        let is_role = |word: &&&str| kinds.iter().all(|kind| kind.name != **word);
+        let role = self.system.target_words().iter().find(is_role)?;
+        let trial = self.prepare_other(&failover::trial_of(&self.scenario, role)?)?;
+        let mut attempts = Attempts::default();
+        loop {
+            let run = || trial.run_here(failover::TRIAL_SEED, None, None, &NoMonitor);
+            let attempt = || with_silent_panics(|| attempts.make(run));
+            let builder = thread::Builder::new().stack_size(TRIAL_STACK_BYTES);
+            // If the programs are refused, the real run reports it.
+            let result =
+                thread::scope(|scope| builder.spawn_scoped(scope, attempt).ok()?.join().ok())?;
+            if let Some(outcome) = result {
+                return failover::time_in(&outcome.ok()?, role);
+            }
+        }
+    }
+
     fn run_seed(
         &self,
         seed: u64,
@@ -238,7 +272,8 @@ impl<S: System> SystemScenario<S> {
         let setup = prepared.as_ref().unwrap_or(self).setup();
         let chosen_settings = chosen_settings.unwrap_or_default();
         let recorder = recorder.map(|recorder| recorder as &mut dyn Recorder);
-        let mut outcome = run(&*self.system, &setup, seed, fork, recorder, monitor)?;
+        let failover_time = self.failover_time();
+        let mut outcome = run(&*self.system, &setup, failover_time, seed, fork, recorder, monitor)?;
         if chosen_settings.iter().any(|(name, _)| name == RandomSettings::NODE_SETTINGS) {
             // A node reads them only if it restarts, which is random, too.
             outcome.unread_settings.clear();
@@ -401,7 +436,7 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
         let nodes = prepared.scenario.cluster.nodes.saturating_add(deployment.shared_disks);
         let clients = prepared.system.workload(&prepared.setup()).ok()?.clients();
         let system = WithSetup { system: &*prepared.system, setup: &prepared.setup() };
-        let plan = plan::Plan::draw(&system, (nodes, clients), seed);
+        let plan = plan::Plan::draw(&system, (nodes, clients), self.failover_time(), seed);
         Some(plan.explicit(&prepared.scenario))
     }
 }

@@ -123,6 +123,7 @@ struct Run<'r, S: System> {
 pub(crate) fn run<'r, S: System>(
     system: &'r S,
     setup: &'r Setup<'r, S>,
+    failover_time: Option<Span>,
     seed: u64,
     fork: Option<(TrueTime, u64)>,
     recorder: Option<&'r mut dyn Recorder>,
@@ -134,7 +135,7 @@ pub(crate) fn run<'r, S: System>(
         programs.collect_evidence(folder);
         collector = Some(programs);
     }
-    let mut run = match Run::new(system, setup, seed, recorder, monitor) {
+    let mut run = match Run::new(system, setup, failover_time, seed, recorder, monitor) {
         Ok(run) => run,
         // `prepare` has already deployed this scenario without mistakes, so a second attempt fails only if the system
         // does not behave the same each time.
@@ -211,6 +212,7 @@ impl<'r, S: System> Run<'r, S> {
     fn new(
         system: &'r S,
         setup: &'r Setup<'r, S>,
+        failover_time: Option<Span>,
         seed: u64,
         recorder: Option<&'r mut dyn Recorder>,
         monitor: &'r dyn Monitor,
@@ -221,7 +223,7 @@ impl<'r, S: System> Run<'r, S> {
         let node_count = scenario.cluster.nodes.saturating_add(deployment.shared_disks);
         let client_count = workload.clients();
         let configured = WithSetup { system, setup };
-        let plan = Plan::draw(&configured, (node_count, client_count), seed);
+        let plan = Plan::draw(&configured, (node_count, client_count), failover_time, seed);
         let clock = |node: NodeId| {
             let planned = plan.clocks.get(node.index()).cloned();
             planned.unwrap_or_else(|| (0, Clock::new(0, LocalTime(0))))

@@ -74,6 +74,8 @@ impl fmt::Display for Caller {
 
 pub(super) struct Coverage {
     callers: Callers,
+    /// Higher keys are only read after the faults.
+    key_count: u64,
     requests: OpenRequests,
     calm: Option<Calm>,
     /// The servers that have exited after the faults. Another check decides if they may do so.
@@ -96,9 +98,10 @@ pub(super) struct Coverage {
 }
 
 impl Coverage {
-    pub(super) fn new(callers: Callers) -> Self {
+    pub(super) fn new(callers: Callers, key_count: u32) -> Self {
         Self {
             callers,
+            key_count: key_count.into(),
             requests: OpenRequests::default(),
             calm: None,
             exited_servers: NodeSet::EMPTY,
@@ -122,9 +125,10 @@ impl Coverage {
         }
     }
 
-    fn groups_of(request: Request, caller: Caller, server: Option<NodeId>) -> Vec<Group> {
+    fn groups_of(&self, request: Request, caller: Caller, server: Option<NodeId>) -> Vec<Group> {
         let mut groups = vec![Group::Type(request.name())];
-        groups.extend(request.key().map(|key| Group::Key(request.name(), key)));
+        let key = request.key().filter(|key| *key < self.key_count);
+        groups.extend(key.map(|key| Group::Key(request.name(), key)));
         groups.extend(server.map(Group::Server));
         if request.is_read() || matches!(request, Request::Echo(_) | Request::Generate) {
             groups.push(Group::Caller(request.name(), caller));
@@ -156,7 +160,7 @@ impl Coverage {
         }
         let counted = u64::from(self.first_result_at.is_some());
         self.request_count += counted;
-        for group in Self::groups_of(request, self.caller(client, node), request.server()) {
+        for group in self.groups_of(request, self.caller(client, node), request.server()) {
             if !self.served.contains(&group) {
                 *self.unserved.entry(group).or_default() += counted;
             }
@@ -171,7 +175,7 @@ impl Coverage {
             return;
         }
         self.request_count -= 1;
-        for group in Self::groups_of(request, self.caller(client, node), server) {
+        for group in self.groups_of(request, self.caller(client, node), server) {
             if let Some(count) = self.unserved.get_mut(&group) {
                 *count -= 1;
             }
@@ -198,7 +202,7 @@ impl Coverage {
         }
         self.first_result_at.get_or_insert(now);
         self.result_count += 1;
-        for group in Self::groups_of(request, caller, server) {
+        for group in self.groups_of(request, caller, server) {
             if group != Group::Updates(caller) {
                 self.serve(group);
             }

@@ -52,7 +52,7 @@ pub fn checks<M: Machine<Call = Request, Reply = Reply>>(
 ) -> Vec<Box<dyn Check<M>>> {
     let forms = Forms::default().into_check();
     let service = service::Service::new(load.name, callers, load.calm_bound(recovery)).into_check();
-    let coverage = coverage::Coverage::new(callers).into_check();
+    let coverage = coverage::Coverage::new(callers, load.keys).into_check();
     let own = match load.name {
         Kind::Echo => Echoes::default().into_check(),
         Kind::UniqueIds => unique_ids::UniqueIds::default().into_check(),

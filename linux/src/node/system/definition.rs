@@ -94,7 +94,12 @@ impl Frontend<Process> for Command {
                 mistake.with_help("raise `client.count` in the file of `--programs`"),
             ]);
         }
-        Ok(Box::new(Clients::new(setup.load.clone(), Callers::Local(clients)).naming_servers()))
+        let mut workload =
+            Clients::new(setup.load.clone(), Callers::Local(clients)).naming_servers();
+        if !setup.scenario.workload.contains_key("keys") {
+            workload = workload.with_fresh_keys();
+        }
+        Ok(Box::new(workload))
     }
 
     fn checks(

@@ -45,6 +45,9 @@ pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64)
         let nodes = if nodes.is_empty() { "none".to_owned() } else { nodes.to_string() };
         generated.options.push(("disks that may be lost for good".to_owned(), nodes));
     }
+    if let Some(time) = cluster.failover_time {
+        generated.options.push(("time of a failover".to_owned(), time.to_string()));
+    }
     // Episodes need partitions and restarts, and do not try to exceed the limits.
     let suits_episodes = chaos.limits == ChaosLimits::Tolerated
         && cluster.node_count > 1
@@ -156,10 +159,10 @@ impl RandomFaults {
         self.changes = changes;
     }
 
-    /// Adds rests of threads to half of the runs. A race needs a cluster that works, so some of these runs lose most other faults.
+    /// Adds rests of threads to two runs in three. A race needs a cluster that works, so some of these runs lose most other faults.
     fn add_rests(&mut self, cluster: &ClusterInfo<'_>, seed: u64) {
         let mut rng = SeededRng::new(seed, RandomSource::Chaos(u8::MAX - 2));
-        if !cluster.kinds.is_empty() && rng.chance(Ratio::ppm(500_000)) {
+        if !cluster.kinds.is_empty() && rng.chance(Ratio::ppm(THIRD_PPM)) {
             return;
         }
         if cluster.program_nodes.len() > 1 && rng.chance(Ratio::ppm(THIRD_PPM)) {

@@ -30,6 +30,8 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) chaos_length: Span,
     /// The mean time of a message, a sync and the reply.
     pub(super) round_trip: Span,
+    /// The time that real servers have needed to replace a silent leader, if a trial has shown it.
+    pub(super) failover_time: Option<Span>,
     pub(super) groups: &'s BTreeMap<String, Vec<u8>>,
     /// The roles that a fault can target, such as `leader`.
     pub(super) roles: Vec<&'static str>,
@@ -129,6 +131,7 @@ impl<'s> ClusterInfo<'s> {
             kinds: ChaosKind::ALL.iter().copied().filter(is_allowed).collect(),
             chaos_length: chaos.lasts.0,
             round_trip: round_trip.max(Span::micros(100)),
+            failover_time: None,
             groups: &scenario.cluster.groups,
             roles: roles.iter().copied().filter(is_role).collect(),
             message_classes: classes.iter().copied().filter(is_of_messages).collect(),

@@ -8,6 +8,7 @@
 //! | `fault_generator` | the independent faults of one kind |
 //! | `kind_options` | how often the faults of one kind occur, how long they last, and how strong they are |
 //! | `episodes` | a few faults that belong together, and changes of members with the faults that aim at them |
+//! | `failover` | the trial that measures the time which real servers need for an election |
 //! | `hung_disks` | disks that fail just before the calm phase |
 //! | `stopped_nodes`, `damage_budget` | limit faults and damage to those that the system claims to survive |
 //! | `stable_period` | inserts a period without changes, in which liveness can be judged |
@@ -22,6 +23,7 @@ mod chaos;
 mod cluster_info;
 mod damage_budget;
 mod episodes;
+pub(crate) mod failover;
 mod fault_generator;
 mod hung_disks;
 mod kind_options;
@@ -102,7 +104,12 @@ pub(crate) struct PlannedFault {
 
 impl Plan {
     /// Plans the run of `seed` for these numbers of nodes, including shared disks, and of clients.
-    pub(crate) fn draw(system: &dyn ConfiguredSystem, counts: (u8, u32), seed: u64) -> Self {
+    pub(crate) fn draw(
+        system: &dyn ConfiguredSystem,
+        counts: (u8, u32),
+        failover_time: Option<Span>,
+        seed: u64,
+    ) -> Self {
         let tolerance = system.common_tolerance();
         let scenario = system.scenario();
         let mut damaged_copies = tolerance.damaged_copies;
@@ -122,7 +129,8 @@ impl Plan {
             settings: ChaosSettings::Fixed,
         });
         let generated = scenario.chaos.as_ref().or(only_changes.as_ref()).map(|chaos| {
-            let cluster = ClusterInfo::new(system, chaos, counts, tolerance, &budget);
+            let mut cluster = ClusterInfo::new(system, chaos, counts, tolerance, &budget);
+            cluster.failover_time = failover_time;
             chaos::random_faults(chaos, &cluster, seed)
         });
         let mut generated = generated.unwrap_or_default();

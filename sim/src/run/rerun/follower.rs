@@ -49,7 +49,7 @@ pub(crate) fn follow<S: System<Process: EncodableMachine>>(
     seed: u64,
     act: &mut dyn FnMut(&mut dyn FollowedCluster),
 ) -> Result<(), String> {
-    let run = Run::new(system, setup, seed, None, &NoMonitor);
+    let run = Run::new(system, setup, None, seed, None, &NoMonitor);
     let mut run = run.map_err(|mistakes| join_mistakes(&mistakes))?;
     // Nothing is judged here.
     run.timeline.observers = Observers::new(Vec::new(), None);

@@ -83,7 +83,7 @@ pub(crate) fn rerun<'r, S: System<Process: EncodableMachine>>(
     recorder: Option<&'r mut dyn Recorder>,
     monitor: &'r dyn Monitor,
 ) -> Result<Outcome, Cancelled> {
-    match Run::new(system, setup, recorded.seed, recorder, monitor) {
+    match Run::new(system, setup, None, recorded.seed, recorder, monitor) {
         Ok(run) => run.run_with(|run| {
             let observed = execute(run, recorded);
             forget_missed_liveness(run);

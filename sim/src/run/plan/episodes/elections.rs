@@ -1,7 +1,7 @@
 //! The episodes that aim at the elections of real servers.
 //!
-//! The timeouts of these servers are unknown. So faults wait for a change of a role where they can, and come at the pace of
-//! the system. The clients are nodes of their own, so a server can lose its peers and keep its clients.
+//! Faults wait for a change of a role where they can. Otherwise their lengths follow from the measured time of a
+//! failover. The clients are nodes of their own, so a server can lose its peers and keep its clients.
 
 use super::kinds::SYNCED;
 use super::script::{Script, only, when, when_at};
@@ -22,7 +22,7 @@ fn cut(nodes: Target, peers: Target) -> Fault {
 pub(super) fn stale_leader(script: &mut Script<'_>) {
     let Some(role) = script.rng.choose(&script.cluster.roles) else { return };
     let leader = holder_of(role);
-    let away = script.long() + script.long();
+    let away = script.election() + script.long();
     let servers = script.cluster.program_nodes;
     let client =
         (0..script.cluster.member_count).find(|node| servers.iter().all(|it| it.0 != *node));
@@ -50,9 +50,9 @@ pub(super) fn short_terms(script: &mut Script<'_>) {
     let Some(role) = script.rng.choose(&script.cluster.roles) else { return };
     let seam = SeamTrigger::role_begins(role);
     let won = (SeamSide::After, seam.as_str());
-    let within = script.long() + script.long();
+    let within = script.election() + script.long();
     let first = depose(script, holder_of(role));
-    let length = script.long();
+    let length = script.election();
     script.add(first, length);
     let form = script.up_to(4);
     for nth in 1..=script.up_to(if form == 1 { 4 } else { 2 }) {
@@ -63,7 +63,7 @@ pub(super) fn short_terms(script: &mut Script<'_>) {
             continue;
         }
         for node in script.cluster.program_nodes.iter() {
-            let length = if form == 2 { script.short().times(2) } else { script.long() };
+            let length = if form == 2 { script.short().times(2) } else { script.election() };
             let [half, _] = script.halves(node.0);
             let fault = match form {
                 // The new leader serves clients before any peer has answered it.
@@ -80,6 +80,23 @@ pub(super) fn short_terms(script: &mut Script<'_>) {
     }
 }
 
+/// Each leader is deposed soon after its first commits, just as its predecessor returns with entries that only it has.
+pub(super) fn leaders_in_turn(script: &mut Script<'_>) {
+    let Some(role) = script.rng.choose(&script.cluster.roles) else { return };
+    let round_trip = script.cluster.round_trip;
+    for _ in 0..=script.up_to(3) {
+        let is_cut = script.percent(60);
+        let fault = if is_cut {
+            cut(holder_of(role), script.programs())
+        } else {
+            script.stop(holder_of(role))
+        };
+        let length = script.election().min(script.election());
+        script.add(fault, length + round_trip);
+        script.wait(length);
+    }
+}
+
 fn depose(script: &mut Script<'_>, leader: Target) -> Fault {
     if script.percent(50) { script.stop(leader) } else { cut(leader, script.programs()) }
 }
@@ -89,7 +106,7 @@ fn restart_with_latecomer(script: &mut Script<'_>) {
     let stop = script.stop(script.programs());
     script.add_brief(stop);
     let latecomer = script.program_node();
-    let late = script.long();
+    let late = script.election();
     script.add(Fault::crash(latecomer.into()), late);
     script.wait(late);
 }
@@ -107,7 +124,7 @@ pub(super) fn rival_candidates(script: &mut Script<'_>) {
     let start = script.short();
     script.wait(down + start);
     // The timeouts of the rivals end during their pause. The voter has just started, so its own does not.
-    let paused = script.long();
+    let paused = script.election();
     for rival in [first.clone(), second.clone()] {
         script.add(Fault::pause(rival), paused);
     }

@@ -38,13 +38,14 @@ pub(super) fn handover(script: &mut Script<'_>) {
         let hold = script.hold(node.into(), Span::ZERO, spread);
         script.add(hold, before);
     }
-    if script.percent(30) {
+    // Real servers get fewer episodes in a run, and their requests seldom meet a fast sync.
+    if script.percent(if script.cluster.has_programs() { 60 } else { 30 }) {
         let extra = script.short();
         script.add(Fault::slow_disk(node.into(), extra), before);
     }
     let rest = script.wait_within(before);
     let within = rest + script.long();
-    let after = rest + script.long();
+    let after = rest + script.election();
     let (moment, nth) = match script.percent(90) {
         true => (STARTING, restart(script, node, within)),
         false => (script.one_of([WRITTEN, SYNCED]), script.up_to(2)),
@@ -79,6 +80,10 @@ fn restart(script: &mut Script<'_>, node: u8, within: Span) -> u32 {
     let unsynced = script.at_disk(UNSYNCED);
     let synced = script.at_disk(SYNCED);
     let stop = match script.up_to(100) {
+        // A real server that syncs in batches may have acknowledged a write that only its next sync covers.
+        _ if script.cluster.has_programs() && script.percent(40) => {
+            when(power_loss, unsynced, script.up_to(3), within)
+        }
         // The node may have promised something without any write.
         _ if script.cluster.has_output_seams() && script.percent(25) => {
             when(script.stop(node.into()), script.output(), script.up_to(3), within)
@@ -196,7 +201,7 @@ pub(super) fn blackout(script: &mut Script<'_>) {
     let before = script.short();
     let extra = script.short();
     let within = script.long();
-    let after = script.long();
+    let after = script.election();
     if script.percent(60) {
         let slow = if script.percent(50) { node.into() } else { nodes.clone() };
         script.add(Fault::slow_disk(slow, extra), before + extra);
@@ -231,7 +236,7 @@ pub(super) fn torn_writes(script: &mut Script<'_>) {
 /// reach it in a later one, and so do clients that cannot reach the successor.
 pub(super) fn deposed_leader(script: &mut Script<'_>) {
     let node = script.node();
-    let away = script.long();
+    let away = script.election();
     let after = script.any_time();
     let mut role = script.cluster.roles.first();
     if role.is_some() && !script.percent(75) {

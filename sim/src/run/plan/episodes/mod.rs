@@ -56,11 +56,13 @@ const OUTPUT_EPISODES: [Episode; 5] = [
     ("wrong clocks", 4, ChaosKind::ClockRate, outputs::wrong_clocks),
     ("wrong clocks", 1, ChaosKind::ClockStep, outputs::wrong_clocks),
 ];
-/// These are for three or more real servers. All but the first need a role.
-const ELECTION_EPISODES: [Episode; 3] = [
+/// These are for three or more real servers. All but the first two need a role.
+const ELECTION_EPISODES: [Episode; 5] = [
+    ("restarts between two quorums", 9, ChaosKind::Partition, kinds::handover),
     ("rival candidates", 6, ChaosKind::Crash, elections::rival_candidates),
     ("stale leaders", 14, ChaosKind::Partition, elections::stale_leader),
     ("short terms", 18, ChaosKind::Crash, elections::short_terms),
+    ("leaders in turn", 10, ChaosKind::Partition, elections::leaders_in_turn),
 ];
 const STALLED_WRITERS: Episode =
     ("stalled writers", 24, ChaosKind::Pause, services::stalled_writer);
@@ -81,7 +83,7 @@ pub(super) fn random_faults(
     let writer_episodes: &[Episode] = if has_writers { &[STALLED_WRITERS] } else { &[] };
     let election_episodes = match cluster.program_nodes.len() {
         0..3 => &[],
-        _ if cluster.roles.is_empty() => &ELECTION_EPISODES[..1],
+        _ if cluster.roles.is_empty() => &ELECTION_EPISODES[..2],
         _ => &ELECTION_EPISODES[..],
     };
     let all = all.chain(writer_episodes).chain(election_episodes);
@@ -107,7 +109,7 @@ pub(super) fn random_faults(
         count += 1;
         if cluster.has_programs() {
             // Real servers would otherwise never finish a start or an election.
-            let recovery = script.long();
+            let recovery = if script.percent(50) { script.election() } else { script.long() };
             script.wait(recovery);
         }
         // Episodes come in series, because some bugs need one to begin where another has ended.
@@ -137,7 +139,7 @@ fn random_longest_time(cluster: &ClusterInfo<'_>, rng: &mut SeededRng) -> Span {
     let times =
         [cluster.round_trip.times(16), unit.times(64), unit.times(64), unit.times(128), slowest];
     let time = if cluster.has_programs() {
-        programs::random_longest_time(rng).max(slowest.mul_div_floor(1, 2))
+        programs::random_longest_time(cluster, rng).max(slowest.mul_div_floor(1, 2))
     } else {
         rng.choose(&times).copied().unwrap_or(slowest)
     };
@@ -210,6 +212,7 @@ mod tests {
             kinds: kinds.to_vec(),
             chaos_length,
             round_trip,
+            failover_time: None,
             groups: &NO_GROUPS,
             node_kinds: vec![NodeSet::first(3)],
             roles: Vec::new(),

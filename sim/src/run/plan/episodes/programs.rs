@@ -1,6 +1,6 @@
 //! The times that suit real programs, their restarts by `SIGTERM`, and the rests of their threads.
 //!
-//! Real servers have timeouts of about a second, whatever the network. They also need seconds of real time for each start.
+//! Most real servers have timeouts of about a second, whatever the network. They also need seconds of real time for each start.
 
 use super::script::Script;
 use crate::cluster::rng::SeededRng;
@@ -14,10 +14,10 @@ pub(in crate::run::plan) const MIN_MEAN_GAP: Span = Span::secs(2);
 pub(in crate::run::plan) const MIN_MEAN_LENGTH: Span = Span::millis(200);
 
 /// Chooses the pace of episodes. The shorter times suit fast elections. With the longer ones, half of the long faults outlast
-/// a timeout of a second and the election.
-pub(super) fn random_longest_time(rng: &mut SeededRng) -> Span {
-    let times = [1, 2, 2, 3, 4, 5].map(Span::secs);
-    rng.choose(&times).copied().unwrap_or(times[0])
+/// a failover.
+pub(super) fn random_longest_time(cluster: &ClusterInfo<'_>, rng: &mut SeededRng) -> Span {
+    let failover = cluster.failover_time.unwrap_or(Span::secs(1));
+    failover.times(rng.choose(&[1, 2, 2, 3, 4, 5]).copied().unwrap_or(1))
 }
 
 /// Restarts one program after another, as an operator does.

@@ -54,6 +54,14 @@ impl Script<'_> {
         self.rng.log_uniform(self.longest.mul_div_floor(1, 8), self.longest)
     }
 
+    /// Returns a time that is mostly enough for a failover and a few requests. Without a measured failover, it is a long time.
+    pub(super) fn election(&mut self) -> Span {
+        match self.cluster.failover_time {
+            Some(time) => self.rng.between(time.mul_div_floor(9, 8), time.mul_div_floor(5, 2)),
+            None => self.long(),
+        }
+    }
+
     pub(super) fn any_time(&mut self) -> Span {
         self.rng.log_uniform(self.cluster.round_trip, self.longest)
     }
