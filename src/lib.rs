@@ -77,17 +77,24 @@ where
     I: IntoIterator,
     I::Item: Into<OsString> + Clone,
 {
-    let args = match args::parse_args(program, args) {
+    let mut args = match args::parse_args(program, args) {
         Ok(args) => args,
         Err(error) => return io.print_parser_output(&error),
     };
     io.set_color(args.color);
     let run = || {
-        let own = match (&args.module, &args.programs) {
-            (Some(path), _) => Some(input::module::program_with_module(program, path)?),
-            (_, Some(path)) => Some(input::programs::program_with_programs(program, path, io)?),
-            (None, None) => None,
-        };
+        let mut own = None;
+        let mut workload = None;
+        if let Some(path) = &args.programs {
+            let (with_programs, of_file) =
+                input::programs::program_with_programs(program, path, io)?;
+            own = Some(with_programs);
+            workload = of_file;
+        }
+        args.apply_workload(workload.as_deref()).map_err(str::trim_end)?;
+        if let Some(path) = &args.module {
+            own = Some(input::module::program_with_module(program, path)?);
+        }
         commands::run(own.as_ref().unwrap_or(program), &args.command, io)
     };
     let result = catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| {

@@ -13,6 +13,8 @@ use std::path::{Path, PathBuf};
 
 pub(crate) const WORKLOADS: [&str; 6] =
     ["echo", "unique-ids", "broadcast", "lin-kv", "set", "lock"];
+/// This stands in the place of a workload for a programs file without a client.
+pub(crate) const NO_WORKLOAD: &str = "checks";
 /// The name of the system of `--module`.
 pub(crate) const MODULE_SYSTEM: &str = "wasi";
 /// The name of the system of `--programs`.
@@ -23,7 +25,7 @@ const DURABLE_ENDING: &str = "-durable";
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct WorkloadScenario<'w> {
-    /// One of [`WORKLOADS`].
+    /// One of [`WORKLOADS`], or [`NO_WORKLOAD`].
     pub(crate) workload: &'w str,
     pub(crate) nodes: Nodes,
 }
@@ -49,19 +51,21 @@ struct Fields {
     cluster: Value,
     #[serde(skip_serializing_if = "Option::is_none")]
     settings: Option<Value>,
-    workload: Value,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    workload: Option<Value>,
     chaos: Value,
 }
 
 impl<'w> WorkloadScenario<'w> {
     /// Returns the scenario that `scenario new` writes, if the system is one with workloads.
-    pub(crate) fn first_for(system: &str, workload: Option<&'w str>) -> Option<Self> {
-        let nodes = match system {
+    pub(crate) fn first_for(system: &dyn AnySystem, workload: Option<&'w str>) -> Option<Self> {
+        let nodes = match system.id() {
             MODULE_SYSTEM => Nodes::Module { count: DEFAULT_NODES, is_durable: false },
             PROGRAMS_SYSTEM => Nodes::Programs(FurtherFaults::default()),
             _ => return None,
         };
-        Some(Self { workload: workload.unwrap_or("lin-kv"), nodes })
+        let default = if lacks_client(system) { NO_WORKLOAD } else { "lin-kv" };
+        Some(Self { workload: workload.unwrap_or(default), nodes })
     }
 
     /// Undoes [`Self::name`].
@@ -81,7 +85,8 @@ impl<'w> WorkloadScenario<'w> {
             }
             _ => return None,
         };
-        WORKLOADS.contains(&scenario.workload).then_some(scenario)
+        let has_none = scenario.workload == NO_WORKLOAD && scenario.system() == PROGRAMS_SYSTEM;
+        (has_none || WORKLOADS.contains(&scenario.workload)).then_some(scenario)
     }
 
     pub(crate) fn name(self) -> PathBuf {
@@ -121,7 +126,7 @@ impl<'w> WorkloadScenario<'w> {
             system: self.system(),
             cluster: json!({ "nodes": nodes.count(system) }),
             settings: nodes.settings(),
-            workload: json!({ "name": workload }),
+            workload: (workload != NO_WORKLOAD).then(|| json!({ "name": workload })),
             chaos,
         };
         let json = serde_json::to_string(&fields).unwrap_or_default();
@@ -133,6 +138,9 @@ impl Nodes {
     fn title(self, workload: &str) -> String {
         match self {
             Self::Module { .. } => format!("A module serves {workload} under random faults"),
+            Self::Programs(_) if workload == NO_WORKLOAD => {
+                "Real programs pass their checks under random faults".to_owned()
+            }
             Self::Programs(_) => format!("Real programs serve {workload} under random faults"),
         }
     }
@@ -170,6 +178,12 @@ impl Nodes {
             Self::Programs(_) => Span::secs(20),
         }
     }
+}
+
+/// Returns true for real programs whose file has no client.
+pub(crate) fn lacks_client(system: &dyn AnySystem) -> bool {
+    let kinds = system.node_kinds();
+    system.id() == PROGRAMS_SYSTEM && !kinds.is_empty() && kinds.iter().all(|kind| !kind.is_client)
 }
 
 /// Names the further faults that a scenario with random faults for real programs does not try, if there are any.

@@ -58,6 +58,12 @@ impl<M: Machine> MixedConfig<M> {
         Self { machine: TypeId::of::<K>(), config: Box::new(config), boot }
     }
 
+    /// Returns the configuration of a node that runs `K`.
+    #[must_use]
+    pub fn of<K: Machine>(&self) -> Option<&K::Config> {
+        self.config.downcast_ref().filter(|_| self.runs::<K>())
+    }
+
     /// Returns true if the node runs `K`.
     #[must_use]
     pub fn runs<K: Machine>(&self) -> bool {

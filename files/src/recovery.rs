@@ -159,6 +159,11 @@ impl FirstFiles {
         Some(file)
     }
 
+    /// Sets the permissions of a file.
+    pub fn set_mode(&mut self, file: FileId, mode: u32) {
+        self.0.inode_mut(file).attributes.mode = mode;
+    }
+
     /// Sets the content of a regular file.
     pub fn fill(&mut self, file: FileId, bytes: &[u8]) {
         let content = &mut self.0.inode_mut(file).content;

@@ -33,4 +33,6 @@ pub(crate) enum Template {
     Redis,
     /// Three real nodes of NATS JetStream, and a client in Python. It needs no Rust.
     Nats,
+    /// Two real nodes of PostgreSQL under Patroni, a client and a switchover in Python. It needs no Rust.
+    Patroni,
 }

@@ -3,6 +3,7 @@
 use super::{Args, Command, EXIT_CODES, FuzzArgs, RunArgs, examples};
 use crate::Program;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::parser::ValueSource;
 use clap::{CommandFactory, FromArgMatches};
 use interregnum_sim::scenario::nearest_name;
 use std::ffi::OsString;
@@ -18,14 +19,29 @@ where
         let error = with_printable_values(without_file_tip(error));
         with_nearest_subcommand(parser(program), &args, error)
     })?;
+    let has_paths = matches.subcommand().is_some_and(|(name, own)| {
+        ["run", "fuzz"].contains(&name)
+            && own.value_source("paths") == Some(ValueSource::CommandLine)
+    });
     let mut args = Args::from_arg_matches_mut(&mut matches)?;
-    if let Command::Run(RunArgs { paths, without_file, .. })
-    | Command::Fuzz(FuzzArgs { paths, without_file, .. }) = &mut args.command
+    if let Command::Run(RunArgs { without_file, .. })
+    | Command::Fuzz(FuzzArgs { without_file, .. }) = &mut args.command
     {
-        let applied = without_file.apply(paths, args.module.is_some(), args.programs.is_some());
-        applied.map_err(|reason| clap::Error::raw(ErrorKind::MissingRequiredArgument, reason))?;
+        without_file.has_paths = has_paths;
     }
     Ok(args)
+}
+
+impl Args {
+    /// Lets `run` and `fuzz` use the built-in scenario of a workload, if the options or the programs file name one.
+    pub(crate) fn apply_workload(&mut self, of_programs: Option<&str>) -> Result<(), &'static str> {
+        let (Command::Run(RunArgs { paths, without_file, .. })
+        | Command::Fuzz(FuzzArgs { paths, without_file, .. })) = &mut self.command
+        else {
+            return Ok(());
+        };
+        without_file.apply(paths, self.module.is_some(), self.programs.is_some(), of_programs)
+    }
 }
 
 /// Returns the parser for all subcommands and options.

@@ -21,20 +21,33 @@ pub(crate) struct WorkloadArgs {
     #[arg(long, requires = "workload", conflicts_with = "paths", hide = LACKS_MODULES)]
     durable: bool,
     /// Add these kinds to the faults of the --programs. `all` means each kind that a correct server must survive on a disk that keeps synced data.
-    #[arg(long, requires = "workload", conflicts_with = "paths", value_name = "KIND,...", hide = !cfg!(feature = "programs"))]
+    #[arg(long, conflicts_with = "paths", value_name = "KIND,...", hide = !cfg!(feature = "programs"))]
     #[arg(value_delimiter = ',', value_parser = FurtherFaults::possible_names())]
     further_faults: Vec<String>,
+    /// True if the command line names scenarios.
+    #[arg(skip)]
+    pub(super) has_paths: bool,
 }
 
 impl WorkloadArgs {
-    /// Replaces the paths of scenarios by the name of the one that these options describe.
+    /// Replaces the paths of scenarios by the name of the one that these options describe. `default` is the workload that
+    /// follows from a programs file.
     pub(super) fn apply(
         &self,
         paths: &mut Vec<PathBuf>,
         has_module: bool,
         has_programs: bool,
+        default: Option<&str>,
     ) -> Result<(), &'static str> {
-        let Some(workload) = &self.workload else { return Ok(()) };
+        let Some(workload) = self.workload.as_deref().or(default.filter(|_| !self.has_paths))
+        else {
+            if !self.further_faults.is_empty() {
+                return Err(
+                    "`--further-faults` needs `--programs`, and `--workload` if that file has a client\n",
+                );
+            }
+            return Ok(());
+        };
         let nodes = if has_module && !self.further_faults.is_empty() {
             return Err(
                 "`--further-faults` is for `--programs`; a module gets crashes and power failures with `--durable`\n",

@@ -90,7 +90,7 @@ struct Example {
 }
 
 const ETCD: Example = Example {
-    files: files_in!("examples/programs/etcd/": "README.md", "programs.json", "client.py"),
+    files: files_in!("examples/programs/etcd/": "README.md", "programs.json", "client.py", "replacement.json", "operator/singleton_driver_replace"),
     packages: "etcd-server python3-etcd3",
     workload: "lin-kv",
 };
@@ -104,6 +104,14 @@ const REDIS: Example = Example {
 const NATS: Example = Example {
     files: files_in!("examples/programs/nats/": "README.md", "programs.json", "admin.py", "client.py", "libnats.py"),
     packages: "nats-server libnats3.4 python3",
+    workload: "set",
+};
+
+const PATRONI: Example = Example {
+    files: files_in!("examples/programs/patroni/":
+        "README.md", "programs.json", "patroni.yml", "prepare.sh", "client.py", "commands/singleton_driver_switchover.py"
+    ),
+    packages: "etcd-server patroni postgresql-15 python3-etcd python3-psycopg2",
     workload: "set",
 };
 
@@ -127,6 +135,7 @@ pub(crate) fn create_project(program: &Program, args: &NewArgs, io: &mut Io) -> 
         }
         Template::Etcd => copy_example(&ETCD, args, io),
         Template::Redis => copy_example(&REDIS, args, io),
+        Template::Patroni => copy_example(&PATRONI, args, io),
         Template::Nats => copy_example(&NATS, args, io),
     }
 }
@@ -162,12 +171,26 @@ fn write_example(folder: &Path, files: &[TemplateFile]) -> io::Result<()> {
         return Err(io::ErrorKind::AlreadyExists.into());
     }
     for (count, (path, text)) in files.iter().enumerate() {
-        if let Err(error) = write_new_file(&folder.join(path), text) {
+        if let Err(error) = write_file_of_example(&folder.join(path), text) {
             for (written, _) in &files[..count] {
                 _ = fs::remove_file(folder.join(written));
             }
             return Err(error);
         }
+    }
+    Ok(())
+}
+
+/// A script becomes executable, so that it can be a command.
+fn write_file_of_example(path: &Path, text: &str) -> io::Result<()> {
+    if let Some(folder) = path.parent() {
+        fs::create_dir_all(folder)?;
+    }
+    write_new_file(path, text)?;
+    #[cfg(unix)]
+    if text.starts_with("#!") {
+        use std::os::unix::fs::PermissionsExt;
+        fs::set_permissions(path, fs::Permissions::from_mode(0o755))?;
     }
     Ok(())
 }

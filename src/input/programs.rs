@@ -12,18 +12,20 @@ mod available {
     use crate::files::path_error;
     use crate::output::report_folder::{LIST_FILE, is_campaign, is_report};
     use crate::version::{FileHash, Subject};
+    use crate::workload::{NO_WORKLOAD, lacks_client};
     use interregnum_core::Fingerprint;
     use interregnum_linux::Programs;
     use interregnum_reports::diagnostic::format_problems;
     use interregnum_sim::registry::MAX_FILE_BYTES;
     use std::path::PathBuf;
 
-    /// Returns the program whose only system runs the programs in this file. Mistakes in the file are printed.
+    /// Returns the program whose only system runs the programs in this file, and the workload that follows from the
+    /// file. Mistakes in the file are printed.
     pub(crate) fn program_with_programs(
         program: &Program,
         path: &Path,
         io: &mut Io,
-    ) -> Result<Program, CommandError> {
+    ) -> Result<(Program, Option<String>), CommandError> {
         let with_path = |error| path_error(path, &error);
         let bytes = crate::input::read_up_to(path, MAX_FILE_BYTES as u64).map_err(with_path)?;
         let absolute = std::path::absolute(path).map_err(with_path)?;
@@ -41,7 +43,12 @@ mod available {
             }
         };
         let subject = subject_of(&programs);
-        Ok(program.for_subject("--programs", path, subject, programs.into_system()))
+        let mut workload = programs.workload().map(str::to_owned);
+        let system = programs.into_system();
+        if lacks_client(&*system) {
+            workload = Some(NO_WORKLOAD.to_owned());
+        }
+        Ok((program.for_subject("--programs", path, subject, system), workload))
     }
 
     fn subject_of(programs: &Programs) -> Subject {
@@ -96,7 +103,7 @@ mod available {
         _: &Program,
         _: &Path,
         _: &mut Io,
-    ) -> Result<Program, CommandError> {
+    ) -> Result<(Program, Option<String>), CommandError> {
         Err(MISSING.into())
     }
 

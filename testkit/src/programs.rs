@@ -7,7 +7,7 @@ use crate::state_checks::with_memory;
 use interregnum_core::{Machine, NodeSet, Span};
 use interregnum_sim::check::{Check, EventName, PropertyCounts, PropertyKind, Report, View};
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
-use interregnum_sim::cluster::{OperatingSystem, RealPrograms};
+use interregnum_sim::cluster::{NodeCommand, OperatingSystem, RealPrograms};
 use std::fmt::Debug;
 use std::sync::Arc;
 
@@ -37,6 +37,9 @@ pub(crate) struct ProgramNodes<M: Machine> {
     /// Empty in a test without kinds.
     kinds: Vec<&'static str>,
     roles: Vec<&'static str>,
+    /// The names of the commands, each after its kind of nodes.
+    pub(crate) commands: Vec<(Option<&'static str>, &'static str)>,
+    pub(crate) workload_of_bugs: Option<String>,
 }
 
 /// # Real programs
@@ -56,7 +59,13 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
                 self.operating_system.get_or_insert_with(P::operating_system);
                 self.requests.default_chaos_time = Some(CHAOS_TIME);
                 self = self.with_check(P::check);
-                ProgramNodes { support: Box::new(support), kinds: Vec::new(), roles: Vec::new() }
+                ProgramNodes {
+                    support: Box::new(support),
+                    kinds: Vec::new(),
+                    roles: Vec::new(),
+                    commands: Vec::new(),
+                    workload_of_bugs: None,
+                }
             }
         };
         programs.kinds.extend(kind);
@@ -67,6 +76,40 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
             }
         }
         Self { programs: Some(programs), ..self }
+    }
+
+    /// Says that the nodes of a kind have a command. Call [`Self::with_programs`] first.
+    pub fn with_command(mut self, kind: Option<&'static str>, name: &'static str) -> Self {
+        if let Some(programs) = &mut self.programs {
+            programs.commands.push((kind, name));
+        }
+        self
+    }
+
+    /// Names the workload in the scenarios of planted bugs, for a frontend that has workloads.
+    pub fn with_workload_of_bugs(mut self, name: Option<String>) -> Self {
+        if let Some(programs) = &mut self.programs {
+            programs.workload_of_bugs = name;
+        }
+        self
+    }
+
+    /// Returns true if the test has a property with this id. Several kinds of programs may ask for the same one.
+    #[must_use]
+    pub fn has_property(&self, id: &str) -> bool {
+        self.properties.iter().any(|property| property.id == id)
+    }
+
+    pub(crate) fn commands_of(&self, node_count: u8) -> Vec<NodeCommand> {
+        let mut commands = Vec::<NodeCommand>::new();
+        for &(kind, name) in self.programs.iter().flat_map(|programs| &programs.commands) {
+            let nodes = kind.map_or(NodeSet::first(node_count), |kind| self.node_kinds.nodes(kind));
+            match commands.iter_mut().find(|known| known.name == name) {
+                Some(known) => known.nodes = known.nodes.union(nodes),
+                None => commands.push(NodeCommand::new(name, nodes)),
+            }
+        }
+        commands
     }
 
     /// Requires that `holds` is true for each fact from which `select` takes a value. It gets a memory and that value.

@@ -109,6 +109,9 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         if self.programs.is_some() {
             classes.extend([Fault::SIGTERM, NamedKind::ThreadRests.class()]);
         }
+        if self.programs.as_ref().is_some_and(|programs| !programs.commands.is_empty()) {
+            classes.push(NamedKind::Command.class());
+        }
         classes
     }
 

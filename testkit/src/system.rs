@@ -6,7 +6,7 @@ use crate::property_time::PropertyTime;
 use crate::simulation::{NodeKinds, Simulation};
 use interregnum_core::WallTime;
 use interregnum_sim::check::RoleTimeline;
-use interregnum_sim::cluster::{OperatingSystem, Readiness, RealPrograms};
+use interregnum_sim::cluster::{NodeCommand, OperatingSystem, Readiness, RealPrograms};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{ExpectedResult, Scenario, SeamTrigger, to_formatted_json};
 use interregnum_sim::system::{NewsMessage, NodeKind, SeamFinder};
@@ -56,6 +56,10 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
 
     fn program_nodes(&self, setup: &Setup<'_, Self>) -> NodeSet {
         self.nodes_with_programs(setup.scenario.cluster.nodes)
+    }
+
+    fn commands(&self, setup: &Setup<'_, Self>) -> Vec<NodeCommand> {
+        self.commands_of(setup.scenario.cluster.nodes)
     }
 
     fn max_repeated_runs(&self, _: &str) -> u32 {
@@ -277,6 +281,9 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         let own = self.resolved().scenario.clone().unwrap_or_else(|_| Scenario::new(self.name));
         let mut scenario = Scenario { mutant: Some(id.clone()), ..own };
         scenario.expect.observed = ExpectedResult::Violated;
+        if let Some(name) = self.programs.as_ref().and_then(|it| it.workload_of_bugs.clone()) {
+            scenario.workload.insert("name".to_owned(), name.into());
+        }
         PlantedBug {
             id: id.leak(),
             bug: name,

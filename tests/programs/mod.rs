@@ -1,6 +1,7 @@
 //! Tests of `--programs`, with a client in the language of the shell that needs no real server.
 #![cfg(all(feature = "programs", target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 
+mod commands;
 mod replicas;
 
 use serde_json::{Value, json};

@@ -40,6 +40,8 @@ pub struct Clients {
     seen: BTreeMap<u64, u64>,
     used_keys: BTreeSet<u64>,
     names_servers: bool,
+    /// The nodes that no read may name.
+    unnamed: NodeSet,
     /// `None` while the faults last.
     final_reads: Option<FinalReads>,
     calm_since: Option<TrueTime>,
@@ -72,6 +74,7 @@ impl Clients {
             seen: BTreeMap::new(),
             used_keys: BTreeSet::new(),
             names_servers: false,
+            unnamed: NodeSet::EMPTY,
             final_reads: None,
             calm_since: None,
             turn: 0,
@@ -85,6 +88,13 @@ impl Clients {
     #[must_use]
     pub const fn naming_servers(mut self) -> Self {
         self.names_servers = true;
+        self
+    }
+
+    /// Excepts nodes from [`Self::naming_servers`], because they have no data.
+    #[must_use]
+    pub const fn never_naming(mut self, nodes: NodeSet) -> Self {
+        self.unnamed = nodes;
         self
     }
 
@@ -343,7 +353,7 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
 
     fn on_healed(&mut self, nodes: NodeSet) {
         let servers = if self.names_servers {
-            nodes.difference(self.callers.nodes())
+            nodes.difference(self.callers.nodes()).difference(self.unnamed)
         } else {
             NodeSet::EMPTY
         };

@@ -15,11 +15,13 @@ mod clients;
 mod final_reads;
 mod fresh_keys;
 mod habits;
+mod history;
 mod load;
 mod protocol;
 
 pub use checks::{PROPERTIES, PROTOCOL, SERVED, checks};
 pub use clients::Clients;
+pub use history::History;
 pub use load::{Callers, Kind, Load};
 pub use protocol::{
     Message, Printed, Reply, Request, SETUP_CLIENT, Text, grid, parse_line, request_line,

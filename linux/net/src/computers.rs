@@ -110,7 +110,7 @@ impl<M: Contains<Message>> Kernels<M> for Computers {
             match message {
                 Some(Message::Ip(packet)) => net.receive_packet(from, packet),
                 Some(Message::Exited) => net.on_timer(),
-                Some(Message::Sigterm) | None => {}
+                Some(Message::Sigterm | Message::Command(_)) | None => {}
             }
             for (to, packet) in net.take_packets() {
                 outbox.push((to, M::lower(Message::Ip(packet))));

@@ -14,6 +14,8 @@ pub enum Message {
     Exited,
     /// A fault asks the program of the node to stop.
     Sigterm,
+    /// A fault starts the command with this name.
+    Command(&'static str),
 }
 
 impl Message {
@@ -29,7 +31,7 @@ impl Debug for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Ip(packet) => packet.fmt(f),
-            Self::Exited | Self::Sigterm => Ok(()),
+            Self::Exited | Self::Sigterm | Self::Command(_) => Ok(()),
         }
     }
 }

@@ -36,6 +36,7 @@ use shortfalls::Shortfalls;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::rc::Rc;
+pub(crate) use tasks::JobId;
 use tasks::{Futexes, Pid, Process, Thread, Tid};
 use time::Time;
 
@@ -58,6 +59,8 @@ pub(crate) struct Launch {
     pub(crate) environment: Vec<String>,
     /// For example `db-0`.
     pub(crate) host_name: String,
+    /// Further names for `/etc/hosts`.
+    pub(crate) further_names: Vec<(NodeId, String)>,
     /// The number of processors that the program is told about.
     pub(crate) processors: u8,
     pub(crate) seed: u64,
@@ -73,10 +76,8 @@ pub(crate) struct Launch {
 pub(crate) enum Output {
     Packet(NodeId, Packet),
     Disk(DiskChange),
-    /// Bytes for the standard output or the standard error. They need not be whole lines.
-    Printed(Vec<u8>),
-    /// Bytes for the standard output of a client.
-    Answered(Vec<u8>),
+    /// Bytes for a standard output or a standard error. They need not be whole lines.
+    Printed(Stream, Vec<u8>),
     /// Bytes for [`files::ASSERTIONS_PATH`]. They need not be whole lines.
     Asserted {
         thread: c_int,
@@ -101,8 +102,18 @@ pub(crate) enum Output {
     },
     /// The first process has failed, or the last one has ended.
     Ended(Ending),
+    /// The first process of a job has ended.
+    JobEnded(JobId, Ending),
     /// The run cannot go on. The text continues the name of the node.
     Refused(String),
+}
+
+#[derive(Clone, Copy)]
+pub(crate) enum Stream {
+    Log,
+    /// The standard output of a client.
+    Answers,
+    OfJob(JobId),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -138,6 +149,10 @@ pub(crate) struct Kernel {
     /// True once a process has accepted a TCP connection.
     pub(crate) has_accepted: bool,
     pub(crate) shortfalls: Shortfalls,
+    /// The text of [`files::HISTORY_PATH`].
+    pub(crate) history: String,
+    /// The sum of the rests that have begun since this was last reset.
+    pub(crate) rested: Span,
     /// The true time of the present step.
     pub(crate) elapsed: Span,
     launch: Launch,
@@ -161,11 +176,13 @@ pub(crate) struct Kernel {
     vdso: Vdso,
     /// True after [`Output::Ended`] or [`Output::Refused`].
     is_over: bool,
+    /// True if the node's program was killed on purpose. The kernel then goes on for its jobs.
+    has_dropped_program: bool,
     _pinning: Option<Rc<Pinning>>,
 }
 
 impl Kernel {
-    /// Starts the first process, which does nothing until [`Self::run`]. An error continues the name of the node.
+    /// Returns a kernel without processes. An error continues the name of the node.
     pub(crate) fn start(
         launch: Launch,
         net: Network,
@@ -201,17 +218,19 @@ impl Kernel {
             scheduler: Scheduler::new(&mut rng),
             rests: None,
             polling_loops: PollingLoop::recall(),
+            history: String::new(),
+            rested: Span::ZERO,
             elapsed: Span::ZERO,
             time,
             rng,
             vdso,
             is_over: false,
+            has_dropped_program: false,
             _pinning: Pinning::of_this_thread(),
         };
         kernel.set_time(now, wall);
         // A crash may have left unsynced changes.
         kernel.plan_write_back();
-        kernel.start_first_process()?;
         Ok(kernel)
     }
 

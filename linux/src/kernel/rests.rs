@@ -49,7 +49,6 @@ pub(super) struct Rests {
     closed_sites: BTreeSet<(Pid, LocalTime, u64)>,
     /// Only a run whose steps are read fills this.
     binaries: BTreeMap<Pid, Binaries>,
-    has_rested: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -73,7 +72,6 @@ impl Rests {
             sites: BTreeMap::new(),
             closed_sites: BTreeSet::new(),
             binaries: BTreeMap::new(),
-            has_rested: false,
         }
     }
 
@@ -104,7 +102,6 @@ impl Rests {
         self.next_rest_at =
             now.after(self.rng.between(length.mul_div_floor(1, 4), length.mul_div_floor(7, 4)));
         self.opening_times.insert(place, end.after(closed));
-        self.has_rested = true;
         Some(end)
     }
 
@@ -130,11 +127,6 @@ impl Kernel {
             let rests = self.rests.get_or_insert_with(|| Rests::new(fault.seed, self.launch.seed));
             rests.ends_at = now.after(fault.time_left);
         }
-    }
-
-    /// Returns true if a rest has begun since the last call.
-    pub(crate) fn take_has_rested(&mut self) -> bool {
-        self.rests.as_mut().is_some_and(|rests| std::mem::take(&mut rests.has_rested))
     }
 
     /// Returns the breakpoints that the process of this thread must get before it runs.
@@ -220,6 +212,7 @@ impl Kernel {
     fn draw_rest(&mut self, id: Tid, place: u64) -> Option<LocalTime> {
         let now = self.now();
         let end = self.rests.as_mut()?.draw(place, now)?;
+        self.rested = self.rested + end.since(now);
         if self.net.tells_activities() {
             self.tell_rest(id, end.since(now));
         }

@@ -6,9 +6,11 @@
 use super::facts::{Action, MAX_SHOWN_CHARS, report};
 use super::lines::{OpenLine, escaped};
 use super::machine::Process;
+use super::run::with_run;
 use crate::kernel::files::ASSERTIONS_PATH;
 use interregnum_core::{Assertion, Context};
 use interregnum_sim::check::Property;
+use interregnum_sim::scenario::Duration;
 use regex_lite::{Captures, Regex};
 use serde::Deserialize;
 use serde_json::Value;
@@ -36,6 +38,14 @@ struct SdkLine {
     /// True if `has_bug` has returned true.
     #[serde(default)]
     interregnum_bug_acts: bool,
+    antithesis_setup: Option<Setup>,
+    /// The script in `ANTITHESIS_STOP_FAULTS` writes this.
+    interregnum_stop_faults: Option<Duration>,
+}
+
+#[derive(Deserialize)]
+struct Setup {
+    status: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -72,6 +82,7 @@ pub(super) struct Assertions {
     /// Each thread has its own, because the SDK for Rust writes a line in several calls without a lock.
     open_lines: BTreeMap<libc::c_int, OpenLine>,
     messages: BTreeSet<String>,
+    pub(super) is_setup_complete: bool,
 }
 
 impl Assertions {
@@ -88,6 +99,11 @@ impl Assertions {
                 && let Some(bug) = cx.preview().planted_bug
             {
                 cx.has_bug(bug);
+            }
+            let status = line.antithesis_setup.and_then(|setup| setup.status);
+            self.is_setup_complete |= status.as_deref() == Some("complete");
+            if let Some(Duration(length)) = line.interregnum_stop_faults {
+                with_run(|run| run.agenda.fault_break = Some(length));
             }
             let Some(assertion) = line.antithesis_assert else { continue };
             let message = escaped(&assertion.message, MAX_MESSAGE_CHARS);
@@ -177,6 +193,7 @@ impl SdkAssertion {
         let name = lasting_name(Assertion::Always, message);
         // This only counts the assertion. The supervisor reports a failure, because it can add the location and the details.
         cx.always(true, name);
+        with_run(|run| run.has_own_check = true);
         if holds {
             return;
         }

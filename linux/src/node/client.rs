@@ -1,10 +1,13 @@
 //! A program that performs the requests of a workload. It reads each one from its standard input, and prints the reply.
 
 use super::assertions::SDK_GREETING;
+use super::facts::{Action, report};
 use super::lines::OpenLine;
+use super::machine::{MIN_DOWN_TIME, Process, RESTART_DELAY};
+use super::run::{with_history, with_run};
 use super::template::host_name;
 use crate::Hosts;
-use interregnum_core::{CallId, NodeId, Span};
+use interregnum_core::{CallId, Context, NodeId, Span};
 use interregnum_workloads::{
     Printed, Reply, Request, SETUP_CLIENT, Text, parse_line, request_line,
 };
@@ -67,7 +70,7 @@ impl Client {
         for (kind, nodes) in &hosts.kinds {
             if *kind == CLIENT_KIND {
                 clients.extend(nodes.iter().map(|node| node.to_string()));
-            } else {
+            } else if with_run(|run| nodes.iter().any(|node| run.is_server(node))) {
                 let names: Value = nodes.iter().map(|node| host_name(hosts, node)).collect();
                 servers.insert((*kind).to_owned(), names);
                 self.server_names.extend(nodes.iter().map(|node| (node, host_name(hosts, node))));
@@ -150,5 +153,62 @@ impl Client {
             self.work = Work::Idle;
         }
         Ok(completed)
+    }
+}
+
+/// The steps of a program that serves a workload.
+impl Process {
+    pub(super) fn start_client(&mut self) {
+        if let Some(client) = &mut self.client {
+            let init = client.start(&self.kernel.net.hosts, self.kernel.elapsed);
+            self.kernel.write_input(&init);
+        }
+    }
+
+    pub(super) fn on_request(&mut self, id: CallId, request: Request, cx: &mut Context<'_, Self>) {
+        if self.client.as_ref().is_some_and(|client| !client.has_started()) {
+            self.start_client();
+        }
+        let node = self.node();
+        let Some(client) = &mut self.client else { return };
+        match client.admit(id, request, node, self.kernel.elapsed) {
+            Admission::Input(line) => {
+                with_run(|run| run.history.invoke(node, request, self.kernel.elapsed));
+                self.kernel.write_input(&line);
+            }
+            Admission::Busy => cx.reply(id, Reply::busy()),
+            Admission::Stuck => {
+                let what = client.describe_delay();
+                cx.reply(id, Reply::refusal("the client is restarted"));
+                self.close_line(cx);
+                report(Action::Notable(what), cx);
+                self.restart_after(MIN_DOWN_TIME, cx);
+            }
+        }
+    }
+
+    pub(super) fn on_answer(&mut self, bytes: &[u8], cx: &mut Context<'_, Self>) {
+        let node = self.node();
+        let Some(client) = &mut self.client else { return };
+        match client.read(bytes) {
+            Ok(None) => {}
+            Ok(Some(Answer::Reply(id, reply))) => {
+                self.note_work_of_client();
+                with_run(|run| run.history.complete(node, Some(&reply), self.kernel.elapsed));
+                cx.reply(id, reply);
+            }
+            Ok(Some(Answer::FailedInit(body))) => {
+                self.close_line(cx);
+                report(Action::Notable(format!("answers `init` with {}", body.quoted())), cx);
+                self.restart_after(RESTART_DELAY, cx);
+            }
+            Err(what) => self.fail(what, cx),
+        }
+    }
+
+    pub(super) fn note_work_of_client(&self) {
+        if self.client.is_some() {
+            with_history(self.node(), |history| history.has_worked_as_client = true);
+        }
     }
 }

@@ -81,7 +81,11 @@ impl Evidence {
         self.warn_of(files.save(&folder));
     }
 
-    pub(super) fn end_run(&mut self) {
+    pub(super) fn end_run(&mut self, history: Option<String>) {
+        if let Some(history) = history {
+            let path = self.folder.join("history.json");
+            self.warn_of(fs::create_dir_all(&self.folder).and_then(|()| fs::write(path, history)));
+        }
         self.is_run_over = true;
         for mut list in std::mem::take(&mut self.lists).into_values() {
             self.warn_of(list.flush());

@@ -28,6 +28,18 @@ pub(super) enum Action {
         name: &'static str,
         has_role: bool,
     },
+    /// The previous line has begun a role, and the first group of its pattern has this text.
+    TookTerm {
+        role: &'static str,
+        term: String,
+    },
+    /// A command has ended, perhaps with this failure.
+    EndedCommand {
+        name: &'static str,
+        failure: Option<String>,
+    },
+    /// The program starts, after a wait for others.
+    Began,
     /// The digest of all system calls so far. It is only for the fingerprint of the run.
     Called(Fingerprint),
     /// Something for the log and the steps that is no failure, such as a signal, an allowed exit or an error of the disk.
@@ -54,7 +66,12 @@ impl Action {
                 Some(Activity::Undergoes(what.clone()))
             }
             Self::Violated { name, .. } => Some(Activity::Undergoes(format!("violates `{name}`"))),
-            Self::Unfinished(_) | Self::ChangedRole { .. } | Self::Called(_) => None,
+            Self::Unfinished(_)
+            | Self::ChangedRole { .. }
+            | Self::TookTerm { .. }
+            | Self::EndedCommand { .. }
+            | Self::Began
+            | Self::Called(_) => None,
         }
     }
 }
@@ -86,7 +103,12 @@ impl Debug for Fact {
                 write!(f, "program prints `{}`", escaped(line.text(), MAX_SHOWN_CHARS))
             }
             Action::Violated { name, .. } => write!(f, "program violates `{name}`"),
-            Action::Unfinished(_) | Action::ChangedRole { .. } | Action::Called(_) => Ok(()),
+            Action::Unfinished(_)
+            | Action::ChangedRole { .. }
+            | Action::TookTerm { .. }
+            | Action::EndedCommand { .. }
+            | Action::Began
+            | Action::Called(_) => Ok(()),
             Action::Notable(what) | Action::Failed(what) | Action::LostChild { what, .. } => {
                 write!(f, "program {what}")
             }

@@ -5,13 +5,13 @@ use super::location::{Location, is_executable};
 use super::program::{FirstFile, Occasion, Program, path_in_node};
 use super::template::host_name;
 use crate::Hosts;
-use crate::kernel::files::{ASSERTIONS_PATH, HOME, Layout};
+use crate::kernel::files::{ASSERTIONS_PATH, HOME, Layout, OUTPUT_FOLDER, PreparedFiles};
 use crate::kernel::{Launch, USER_NAME};
 use interregnum_core::{Life, NodeId, NodeSet};
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 const SYSTEM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
@@ -37,7 +37,11 @@ impl Config {
         let all = kinds.iter().flat_map(|(_, nodes)| nodes.iter()).collect();
         let hosts = Hosts::new(node, all, kinds.clone());
         for version in installation.versions() {
-            if let Err(mistake) = version.launch(&hosts, 0).and(version.layout(&hosts)) {
+            if let Err(mistake) = version
+                .launch(&hosts, 0)
+                .and(version.layout(&hosts))
+                .and(version.further_names(&hosts, node))
+            {
                 panic!("in the program `{}`, {mistake}", version.program.name.display());
             }
         }
@@ -54,6 +58,8 @@ pub(super) struct Version {
     pub(super) program: Program,
     /// The path of the program in the node.
     path: String,
+    /// The result of the preparation of each node that has needed it so far.
+    pub(super) prepared: Mutex<BTreeMap<NodeId, Result<Arc<PreparedFiles>, String>>>,
 }
 
 impl Installation {
@@ -74,7 +80,7 @@ impl Installation {
             if !is_executable(&real) {
                 return Err(format!("the program `{}` is no executable file", real.display()));
             }
-        } else if !program.files.contains_key(&path) {
+        } else if !program.files.contains_key(&path) && program.has_binary() {
             let location = Location::find(&program.name)?;
             let describe =
                 |error| format!("the files of `{}` cannot be read: {error}", location.path);
@@ -83,8 +89,12 @@ impl Installation {
         }
         if let Some(first) = self.0.first() {
             program.level = first.program.level;
+            if program.commands.names.is_empty() && !first.program.commands.names.is_empty() {
+                program.add_commands(&first.program.mounts[&first.program.commands.folder])?;
+                program.commands.time_limit = first.program.commands.time_limit;
+            }
         }
-        self.0.push(Arc::new(Version { occasion, program, path }));
+        self.0.push(Arc::new(Version { occasion, program, path, prepared: Mutex::default() }));
         for (inner, replacement) in replacements {
             let both = Occasion {
                 planted_bug: inner.planted_bug.or(occasion.planted_bug),
@@ -100,7 +110,7 @@ impl Installation {
         let program = &self.0[0].program;
         let first_files = program.files.keys().map(|path| (path.clone(), Vec::new())).collect();
         let mounts = Vec::from_iter(program.mounts.clone());
-        let layout = Layout { first_files, mounts, level: program.level, listing_seed: 0 };
+        let layout = Layout { first_files, mounts, ..Layout::default() };
         layout.check().map_err(|reason| format!("the node of this program {reason}"))?;
         Ok(self)
     }
@@ -146,6 +156,7 @@ impl Version {
             ("HOSTNAME", host_name.clone()),
             ("LANG", "C.UTF-8".to_owned()),
             ("TZ", "UTC".to_owned()),
+            ("ANTITHESIS_OUTPUT_DIR", OUTPUT_FOLDER.to_owned()),
             (OUTPUT_VARIABLE, ASSERTIONS_PATH.to_owned()),
         ]);
         for (name, value) in &self.program.environment {
@@ -157,6 +168,7 @@ impl Version {
             command,
             environment,
             host_name,
+            further_names: Vec::new(),
             processors,
             seed,
             is_client: self.program.is_client,
@@ -165,10 +177,26 @@ impl Version {
         })
     }
 
+    pub(super) fn further_names(&self, hosts: &Hosts, node: NodeId) -> Result<Vec<String>, String> {
+        let mut names = Vec::new();
+        for template in &self.program.host_names {
+            let name = template.fill(hosts, node)?;
+            let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
+            if name.is_empty() || !name.bytes().all(is_allowed) {
+                return Err(format!("`{}` is no host name", name.escape_debug()));
+            }
+            names.push(name);
+        }
+        Ok(names)
+    }
+
     /// Puts the folder of the program first if it is no usual one, because scripts call the tools beside them.
     fn search_path(&self) -> String {
         let (folder, _) = self.path.rsplit_once('/').unwrap_or_default();
-        if folder.is_empty() || SYSTEM_PATH.split(':').any(|usual| usual == folder) {
+        if folder.is_empty()
+            || !self.program.has_binary()
+            || SYSTEM_PATH.split(':').any(|usual| usual == folder)
+        {
             return SYSTEM_PATH.to_owned();
         }
         format!("{folder}:{SYSTEM_PATH}")
@@ -187,7 +215,7 @@ impl Version {
             first_files,
             mounts: Vec::from_iter(self.program.mounts.clone()),
             level: self.program.level,
-            listing_seed: 0,
+            ..Layout::default()
         })
     }
 }

@@ -16,19 +16,32 @@ pub struct Line {
     text: Arc<str>,
     /// False if the program has ended before the end of the line.
     pub(super) is_whole: bool,
+    pub(super) is_of_command: bool,
 }
 
 impl Line {
     pub(super) fn new(node: NodeId, life: Life, at: Span, bytes: &[u8]) -> Self {
         let bytes = bytes.strip_suffix(b"\r").unwrap_or(bytes);
-        Self { node, life, at, text: String::from_utf8_lossy(bytes).into(), is_whole: true }
+        Self {
+            node,
+            life,
+            at,
+            text: String::from_utf8_lossy(bytes).into(),
+            is_whole: true,
+            is_of_command: false,
+        }
     }
 
     pub(super) fn cut_short(self) -> Self {
         Self { is_whole: false, ..self }
     }
 
-    /// Returns the text without the end of the line. Bytes that are no UTF-8 are replaced by `�`.
+    pub(super) fn of_command(self, name: &str) -> Self {
+        Self { text: format!("{name}: {}", self.text).into(), is_of_command: true, ..self }
+    }
+
+    /// Returns the text without the end of the line. Bytes that are no UTF-8 are replaced by `�`. The line of
+    /// a command begins with its name and a colon.
     #[must_use]
     pub fn text(&self) -> &str {
         &self.text

@@ -1,7 +1,8 @@
 //! A kernel as a machine. A step hands over one input, and runs the threads until all of them wait.
 
 use super::assertions::{Assertions, BUG_VARIABLE};
-use super::client::{Admission, Answer, Client};
+use super::client::Client;
+use super::commands::Runner;
 use super::evidence::{CALLS, are_calls_wanted};
 use super::facts::{
     Action, Bytes, Fact, FileRecord, FileTicket, MAX_SHOWN_CHARS, Wake, report, unwrap_disk,
@@ -9,11 +10,13 @@ use super::facts::{
 use super::file_activities::activities_of;
 use super::installation::{Config, Version};
 use super::lines::{Line, OpenLine, escaped};
+use super::program::ReadySign;
 use super::recovery::STEADY_TIME;
 use super::run::{Exit, with_history, with_run};
+use super::start_order::Departure;
 use super::supervisor::{add_to_list, log};
 use crate::kernel::files::{DiskChange, Files, within_home};
-use crate::kernel::{Ending, Kernel, Output, signal_name};
+use crate::kernel::{Ending, Kernel, Output, Stream, signal_name};
 use crate::{Computers, Hosts, Message, PrintedRun, earlier};
 use interregnum_core::*;
 use interregnum_sim::run::panics::refuse_run;
@@ -29,14 +32,16 @@ pub(super) const MAX_START_TIME: Span = Span::secs(60);
 /// The time from `SIGTERM` to `SIGKILL`, as with `docker stop`.
 const GRACE: Span = Span::secs(10);
 /// The time for which a program that has ended by itself stays down. It limits the lives of one that always ends at once.
-const RESTART_DELAY: Span = Span::secs(1);
+pub(super) const RESTART_DELAY: Span = Span::secs(1);
 /// The shortest time for which a program stays down after `SIGTERM`.
-const MIN_DOWN_TIME: Span = Span::millis(1);
+pub(super) const MIN_DOWN_TIME: Span = Span::millis(1);
 /// The statuses of a program that obeys `SIGTERM`. Some servers use 1, and shells and Java 143. Others, such as the 101 of a
 /// panic in Rust or the 2 of one in Go, mean that the stop has failed.
 const OBEDIENT_STATUSES: [u8; 3] = [0, 1, 143];
 /// A program that ends within this time, and has no line that shows it ready, may never have started to work.
 const USUAL_START_TIME: Span = Span::secs(3);
+/// The time between two looks at the other nodes, for a node that waits for them or has commands.
+const POLL_INTERVAL: Span = Span::millis(20);
 
 /// The starts of the lines with which sanitizers end a report. They fail a run even if the program goes on or may exit.
 const SANITIZER_SUMMARIES: [&str; 3] =
@@ -44,14 +49,15 @@ const SANITIZER_SUMMARIES: [&str; 3] =
 
 /// One life of a node that runs a real [`Program`](super::Program).
 pub struct Process {
-    kernel: Kernel,
-    version: Arc<Version>,
+    pub(super) kernel: Kernel,
+    pub(super) version: Arc<Version>,
     host: String,
     started_at: Span,
     lines: Vec<Line>,
     open_line: OpenLine,
     /// `None` for a server.
-    client: Option<Client>,
+    pub(super) client: Option<Client>,
+    pub(super) runner: Runner,
     assertions: Assertions,
     is_ready: bool,
     roles: BTreeSet<&'static str>,
@@ -63,6 +69,8 @@ pub struct Process {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Phase {
+    /// The program has not been started yet.
+    Waiting,
     Running,
     /// The program has got `SIGTERM`, and is killed at this time.
     Stopping(LocalTime),
@@ -143,16 +151,21 @@ impl Machine for Process {
             lines: Vec::new(),
             open_line: OpenLine::default(),
             client: None,
+            runner: Runner::default(),
             assertions: Assertions::default(),
             is_ready: false,
             roles: BTreeSet::new(),
-            phase: Phase::Running,
+            phase: Phase::Waiting,
             armed: None,
             reported_digest: None,
             version,
         };
         process.kernel.elapsed = preview.elapsed;
-        if process.version.program.has_faults_at_start {
+        if let Err(what) = with_run(|run| run.check_order(&process.kernel.net.hosts)) {
+            refuse(node, preview.elapsed, &what);
+        }
+        let starts_late = with_run(|run| run.starts_late(node, &process.kernel.net.hosts));
+        if process.version.program.has_faults_at_start || starts_late {
             with_history(node, |history| history.is_awaited = false);
         }
         if process.version.program.is_client {
@@ -189,6 +202,7 @@ impl Machine for Process {
                 }
             }
             Input::Message { message: Message::Sigterm, .. } => self.on_sigterm(cx),
+            Input::Message { message: Message::Command(name), .. } => self.runner.request(name),
             Input::Call { id, call } => self.on_request(id, call, cx),
             Input::Timer(Wake) => self.armed = None,
             Input::Disk { ticket, outcome: DiskOutcome::Failed(error) } => {
@@ -208,7 +222,7 @@ impl Machine for Process {
 /// Returns the host name and the kernel of a life. An error continues the name of the node.
 fn start_kernel(
     config: &Config,
-    version: &Version,
+    version: &Arc<Version>,
     disk: &DiskImage<FileRecord>,
     cx: &mut Context<'_, Process>,
 ) -> Result<(String, Kernel), String> {
@@ -229,16 +243,27 @@ fn start_kernel(
         launch.environment.push(format!("{BUG_VARIABLE}={bug}"));
     }
     launch.follows_threads = preview.follows_tasks;
+    let first_version = config.installation.version_in(Life(1), preview.planted_bug);
+    let prepared = first_version.prepared_files(&net.hosts);
+    layout.prepared = prepared.clone().unwrap_or_default();
     with_run(|run| {
-        run.begin_life(node, &host, life, seed, &mut layout);
+        run.begin_life(node, (&host, version), life, seed, &mut layout);
+        for (other, version) in &run.first_versions {
+            let names =
+                version.further_names(&net.hosts, *other).expect("the configuration was checked");
+            launch.further_names.extend(names.into_iter().map(|name| (*other, name)));
+        }
         let has_reader = run.evidence.is_some() || PrintedRun::is_in_this_thread();
         launch.lists_calls = has_reader && are_calls_wanted();
     });
-    log(
-        node,
-        preview.elapsed,
-        &format!("--- starts life {}: {}", life.0, launch.command.join(" ")),
-    );
+    prepared?;
+    if version.program.has_binary() {
+        log(
+            node,
+            preview.elapsed,
+            &format!("--- starts life {}: {}", life.0, launch.command.join(" ")),
+        );
+    }
     let disk = unwrap_disk(disk, |record| Some(record));
     let files = Files::recover(&layout, &disk, Computers::take_leftovers(node), life, seed)?;
     Ok((host, Kernel::start(launch, net, files, cx.now(), cx.wall())?))
@@ -250,7 +275,7 @@ fn refuse(node: NodeId, at: Span, what: &str) -> ! {
 }
 
 impl Process {
-    const fn node(&self) -> NodeId {
+    pub(super) const fn node(&self) -> NodeId {
         self.kernel.net.hosts.own
     }
 
@@ -264,6 +289,10 @@ impl Process {
         self.version.program.max_start_time
     }
 
+    pub(super) fn waits_to_start(&self) -> bool {
+        self.phase == Phase::Waiting
+    }
+
     pub(super) const fn has_accepted(&self) -> bool {
         self.kernel.has_accepted
     }
@@ -275,13 +304,48 @@ impl Process {
                 self.phase = Phase::Stopping(cx.now().after(GRACE));
                 self.kernel.signal_from_outside(libc::SIGTERM);
             }
-            Phase::Finished => self.restart_after(MIN_DOWN_TIME, cx),
+            Phase::Waiting | Phase::Finished => self.restart_after(MIN_DOWN_TIME, cx),
             Phase::Stopping(_) | Phase::Over => {}
         }
     }
 
+    /// Starts the program when its time has come, and stops it when it has left its cluster. An error continues the name of the node.
+    fn follow_order(&mut self, cx: &mut Context<'_, Self>) -> Result<(), String> {
+        let node = self.node();
+        let now = self.kernel.elapsed;
+        if with_run(|run| run.departure_of(node)) == Departure::Complete && !self.has_finished() {
+            report(Action::Notable("has left its cluster, and is stopped for good".to_owned()), cx);
+            self.finish(cx);
+            self.kernel.kill_all_of(None);
+        }
+        if self.phase != Phase::Waiting
+            || !with_run(|run| run.may_start(&self.kernel.net.hosts, now))
+        {
+            return Ok(());
+        }
+        with_history(node, |history| *history.first_start_at.get_or_insert(now));
+        if !self.version.program.has_binary() {
+            self.become_ready();
+            self.finish(cx);
+            return Ok(());
+        }
+        if now > self.started_at {
+            report(Action::Notable("has waited, and now starts its program".to_owned()), cx);
+            report(Action::Began, cx);
+        }
+        self.started_at = now;
+        self.phase = Phase::Running;
+        self.kernel.start_program()
+    }
+
     /// Runs the threads, and passes on what they do.
     fn run(&mut self, cx: &mut Context<'_, Self>) {
+        if self.phase == Phase::Over {
+            return;
+        }
+        if let Err(what) = self.follow_order(cx).and_then(|()| self.follow_agenda(cx)) {
+            refuse(self.node(), self.kernel.elapsed, &what);
+        }
         let start_time_left = self.check_deadlines(cx);
         if self.phase == Phase::Over || self.client.as_ref().is_some_and(|it| !it.has_started()) {
             return;
@@ -290,13 +354,18 @@ impl Process {
         self.kernel.files.faults.are_possible = preview.has_disk_faults;
         self.kernel.follow_rests(preview.thread_rests);
         self.kernel.run(&mut |question| cx.file_error(question.operation, &question.path));
-        if self.kernel.take_has_rested() {
+        let rested = std::mem::take(&mut self.kernel.rested);
+        if rested > Span::ZERO {
+            with_history(self.node(), |history| history.add_stall(self.kernel.elapsed, rested));
             // This counts as an effect of the fault.
             cx.has_fault(NamedKind::ThreadRests.class(), cx.me());
         }
         self.kernel.net.report_faults(cx);
         for output in std::mem::take(&mut self.kernel.outputs) {
             self.pass_on(output, cx);
+        }
+        if !self.is_ready && self.gives_silent_sign() {
+            self.become_ready();
         }
         let digest = self.kernel.digest.fingerprint();
         if self.reported_digest.replace(digest) != Some(digest) {
@@ -307,9 +376,23 @@ impl Process {
         if let Phase::Stopping(kill_at) = self.phase {
             next = earlier(next, Some(kill_at));
         }
+        let program = &self.version.program;
+        if self.phase == Phase::Waiting || !program.commands.names.is_empty() {
+            next = earlier(next, Some(now.after(POLL_INTERVAL)));
+        }
         if let Some(next) = next.filter(|next| self.armed.is_none_or(|armed| *next < armed)) {
             self.armed = Some(next);
             cx.arm(Wake, Window::exactly(next.since(now).max(Span::micros(1))));
+        }
+    }
+
+    fn gives_silent_sign(&self) -> bool {
+        match self.version.program.ready {
+            Some(ReadySign::Port(port)) => self.kernel.listens_on(port),
+            Some(ReadySign::SetupComplete) => {
+                self.assertions.is_setup_complete || self.has_finished()
+            }
+            Some(ReadySign::Line(_)) | None => false,
         }
     }
 
@@ -321,6 +404,9 @@ impl Process {
             self.close_line(cx);
             report(Action::Notable(format!("gets SIGKILL, {GRACE} after SIGTERM")), cx);
             self.restart_after(MIN_DOWN_TIME, cx);
+        }
+        if self.phase == Phase::Waiting {
+            return None;
         }
         let program = &self.version.program;
         if !self.is_ready && program.ready.is_none() {
@@ -334,15 +420,21 @@ impl Process {
             return None;
         }
         let limit = self.max_start_time();
-        if self.kernel.elapsed < limit {
-            return Some(limit - self.kernel.elapsed);
+        let deadline = with_history(self.node(), |history| history.first_start_at)? + limit;
+        if self.kernel.elapsed < deadline {
+            return Some(deadline - self.kernel.elapsed);
         }
-        let pattern = self.version.program.ready.as_ref()?;
+        let reason = match self.version.program.ready.as_ref()? {
+            ReadySign::Line(pattern) => format!(
+                "no line has `{pattern}` (if it needs longer, raise `ready_within`; if the line waits in a buffer, use \
+                 `python3 -u` or `stdbuf -oL`)"
+            ),
+            sign => {
+                format!("it {} (if it needs longer, raise `ready_within`)", sign.describe_lack())
+            }
+        };
         let shortfalls = self.kernel.shortfalls.describe_latest();
-        let what = format!(
-            "is not ready after {limit}, because no line has `{pattern}` (if it needs longer, raise `ready_within`; if the line \
-             waits in a buffer, use `python3 -u` or `stdbuf -oL`){shortfalls}"
-        );
+        let what = format!("is not ready after {limit}, because {reason}{shortfalls}");
         self.fail(what, cx);
         None
     }
@@ -366,19 +458,17 @@ impl Process {
             }
             Output::Disk(DiskChange::Erase(volume, slots)) => cx.erase(volume, slots),
             Output::Disk(DiskChange::Sync(volume, ticket)) => cx.sync(volume, FileTicket(ticket)),
-            Output::Printed(bytes) => {
+            Output::Printed(stream, bytes) => {
                 if let Err(what) = with_history(self.node(), |it| it.count_output(&bytes)) {
                     refuse(self.node(), self.kernel.elapsed, &what);
                 }
-                for line in self.open_line.append(&bytes) {
-                    self.on_line(Line::new(self.node(), cx.life(), self.kernel.elapsed, &line), cx);
-                }
-                let rest = bytes.rsplit(|byte| *byte == b'\n').next().unwrap_or_default();
-                if !rest.is_empty() {
-                    cx.fact(Fact(Action::Unfinished(Bytes(rest.to_vec()))));
+                match stream {
+                    Stream::Log => self.on_log(&bytes, cx),
+                    Stream::Answers => self.on_answer(&bytes, cx),
+                    Stream::OfJob(job) => self.on_output_of_command(job, &bytes, cx),
                 }
             }
-            Output::Answered(bytes) => self.on_answer(&bytes, cx),
+            Output::JobEnded(job, ending) => self.on_end_of_command(job, ending, cx),
             Output::Asserted { thread, bytes } => {
                 let counted = with_history(self.node(), |it| it.count_output(&bytes));
                 if let Err(what) = counted.and_then(|()| self.assertions.append(thread, &bytes, cx))
@@ -419,7 +509,17 @@ impl Process {
         }
     }
 
-    fn close_line(&mut self, cx: &mut Context<'_, Self>) {
+    fn on_log(&mut self, bytes: &[u8], cx: &mut Context<'_, Self>) {
+        for line in self.open_line.append(bytes) {
+            self.on_line(Line::new(self.node(), cx.life(), self.kernel.elapsed, &line), cx);
+        }
+        let rest = bytes.rsplit(|byte| *byte == b'\n').next().unwrap_or_default();
+        if !rest.is_empty() {
+            cx.fact(Fact(Action::Unfinished(Bytes(rest.to_vec()))));
+        }
+    }
+
+    pub(super) fn close_line(&mut self, cx: &mut Context<'_, Self>) {
         if let Some(line) = self.open_line.close() {
             self.on_line(
                 Line::new(self.node(), cx.life(), self.kernel.elapsed, &line).cut_short(),
@@ -443,16 +543,24 @@ impl Process {
             if has_role != had_role {
                 role_changes.push(Action::ChangedRole { name: role.name, has_role });
             }
+            // A node may take a new term without a line that ends its old one.
+            if has_role
+                && let Some(term) = role.begins.captures(line.text()).and_then(|it| it.get(1))
+            {
+                role_changes
+                    .push(Action::TookTerm { role: role.name, term: term.as_str().to_owned() });
+            }
         }
-        if !self.is_ready && program.ready.as_ref().is_some_and(|it| it.is_match(line.text())) {
+        if let Some(ReadySign::Line(pattern)) = &program.ready
+            && !self.is_ready
+            && pattern.is_match(line.text())
+        {
             self.become_ready();
         }
-        self.lines.push(line.clone());
-        with_history(self.node(), |history| history.unseen_lines.push_back(line.clone()));
         let is_summary = SANITIZER_SUMMARIES.iter().any(|start| line.text().starts_with(start));
         let finding =
             is_summary.then(|| escaped(&line.text().replacen("SUMMARY: ", "", 1), MAX_SHOWN_CHARS));
-        report(Action::Printed(line), cx);
+        self.report_line(line, cx);
         for change in role_changes {
             report(change, cx);
         }
@@ -462,14 +570,31 @@ impl Process {
         }
     }
 
+    pub(super) fn report_line(&mut self, line: Line, cx: &mut Context<'_, Self>) {
+        self.lines.push(line.clone());
+        with_history(self.node(), |history| history.unseen_lines.push_back(line.clone()));
+        report(Action::Printed(line), cx);
+    }
+
     fn become_ready(&mut self) {
         self.is_ready = true;
-        with_history(self.node(), |history| history.is_awaited = false);
+        with_history(self.node(), |history| {
+            history.is_awaited = false;
+            history.has_been_ready = true;
+        });
+    }
+
+    /// Goes on without the program.
+    fn finish(&mut self, cx: &mut Context<'_, Self>) {
+        self.phase = Phase::Finished;
+        for name in std::mem::take(&mut self.roles) {
+            report(Action::ChangedRole { name, has_role: false }, cx);
+        }
     }
 
     fn on_end(&mut self, ending: Ending, cx: &mut Context<'_, Self>) {
         // The last line of a client may have ended this life.
-        if self.phase == Phase::Over {
+        if matches!(self.phase, Phase::Over | Phase::Finished) {
             return;
         }
         let what = ending.to_string();
@@ -496,11 +621,10 @@ impl Process {
             return self.fail(what + &self.kernel.shortfalls.describe_recent(), cx);
         }
         report(Action::Notable(what), cx);
-        self.roles.clear();
         if has_obeyed {
             self.restart_after(MIN_DOWN_TIME, cx);
         } else if has_finished {
-            self.phase = Phase::Finished;
+            self.finish(cx);
         } else {
             self.restart_after(RESTART_DELAY, cx);
         }
@@ -517,80 +641,26 @@ impl Process {
             || self.kernel.has_met_disk_fault()
             || may_refuse
             || is_working_client
+            || with_run(|run| run.departure_of(node)) != Departure::NotBegun
     }
 
-    fn fail(&mut self, what: String, cx: &mut Context<'_, Self>) {
+    pub(super) fn fail(&mut self, what: String, cx: &mut Context<'_, Self>) {
         self.close_line(cx);
         self.phase = Phase::Over;
         report(Action::Failed(what), cx);
     }
 
     /// Ends this life. The next one begins after this time, unless a fault keeps the node down for longer.
-    fn restart_after(&mut self, delay: Span, cx: &mut Context<'_, Self>) {
+    pub(super) fn restart_after(&mut self, delay: Span, cx: &mut Context<'_, Self>) {
         self.phase = Phase::Over;
         cx.watchdog(Some(delay));
         cx.halt("a restart follows");
     }
 }
 
-/// The steps of a program that serves a workload.
-impl Process {
-    fn start_client(&mut self) {
-        if let Some(client) = &mut self.client {
-            let init = client.start(&self.kernel.net.hosts, self.kernel.elapsed);
-            self.kernel.write_input(&init);
-        }
-    }
-
-    fn on_request(&mut self, id: CallId, request: Request, cx: &mut Context<'_, Self>) {
-        if self.client.as_ref().is_some_and(|client| !client.has_started()) {
-            self.start_client();
-        }
-        let node = self.node();
-        let Some(client) = &mut self.client else { return };
-        match client.admit(id, request, node, self.kernel.elapsed) {
-            Admission::Input(line) => self.kernel.write_input(&line),
-            Admission::Busy => cx.reply(id, Reply::busy()),
-            Admission::Stuck => {
-                let what = client.describe_delay();
-                cx.reply(id, Reply::refusal("the client is restarted"));
-                self.close_line(cx);
-                report(Action::Notable(what), cx);
-                self.restart_after(MIN_DOWN_TIME, cx);
-            }
-        }
-    }
-
-    fn on_answer(&mut self, bytes: &[u8], cx: &mut Context<'_, Self>) {
-        let node = self.node();
-        if let Err(what) = with_history(node, |history| history.count_output(bytes)) {
-            refuse(node, self.kernel.elapsed, &what);
-        }
-        let Some(client) = &mut self.client else { return };
-        match client.read(bytes) {
-            Ok(None) => {}
-            Ok(Some(Answer::Reply(id, reply))) => {
-                self.note_work_of_client();
-                cx.reply(id, reply);
-            }
-            Ok(Some(Answer::FailedInit(body))) => {
-                self.close_line(cx);
-                report(Action::Notable(format!("answers `init` with {}", body.quoted())), cx);
-                self.restart_after(RESTART_DELAY, cx);
-            }
-            Err(what) => self.fail(what, cx),
-        }
-    }
-
-    fn note_work_of_client(&self) {
-        if self.client.is_some() {
-            with_history(self.node(), |history| history.has_worked_as_client = true);
-        }
-    }
-}
-
 impl Drop for Process {
     fn drop(&mut self) {
+        self.abandon_commands();
         with_run(|run| {
             // A refusal drops the machine of its step before the run learns of its end.
             if let Some(evidence) = &mut run.evidence

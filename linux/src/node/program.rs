@@ -1,5 +1,6 @@
 //! The description of a program.
 
+use super::commands::Commands;
 use super::machine::MAX_START_TIME;
 use super::template::Template;
 use crate::kernel::files::HOME;
@@ -25,7 +26,7 @@ use std::sync::Arc;
 /// A near miss such as `{adress}` is an error. Other braces stay, as in JSON or in `${name}`. [`Self::raw_arg`],
 /// [`Self::raw_env`] and [`Self::raw_file`] keep all braces as text.
 ///
-/// The environment has only `PATH`, `HOME`, `USER`, `HOSTNAME`, `LANG=C.UTF-8`, `TZ=UTC`, and the variables of [`Self::env`].
+/// The environment has only `PATH`, `HOME`, `USER`, `HOSTNAME`, `LANG=C.UTF-8`, `TZ=UTC`, two variables for the SDKs of Antithesis, and those of [`Self::env`].
 /// If the program exits or is killed by a signal, the run fails, unless [`Self::restarted`] or [`Self::may_finish`] allows it.
 /// A program that ends after a fault has failed one of its calls or damaged data that it has read is restarted, too.
 ///
@@ -44,6 +45,7 @@ use std::sync::Arc;
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct Program {
+    /// Empty if the node has only commands.
     pub(super) name: PathBuf,
     pub(super) arguments: Vec<Template>,
     pub(super) environment: BTreeMap<String, Template>,
@@ -53,17 +55,48 @@ pub struct Program {
     pub(super) mounts: BTreeMap<String, PathBuf>,
     pub(super) processors: u8,
     pub(super) level: Level,
-    pub(super) ready: Option<Regex>,
-    /// Without a pattern, the node counts as ready after this time.
+    pub(super) ready: Option<ReadySign>,
+    /// Without a sign, the node counts as ready after this time.
     pub(super) assumed_start_time: Span,
-    /// The time within which it must print the line of `ready`.
+    /// The time within which it must give that sign.
     pub(super) max_start_time: Span,
     pub(super) has_faults_at_start: bool,
     pub(super) is_client: bool,
+    /// True on the node of the commands.
+    pub(super) serves_commands: bool,
     pub(super) roles: Vec<Role>,
     pub(super) is_restarted: bool,
     pub(super) may_finish: bool,
     pub(super) replacements: Vec<(Occasion, Program)>,
+    pub(super) host_names: Vec<Template>,
+    pub(super) forbidden_lines: Vec<Regex>,
+    pub(super) commands: Commands,
+    /// The words of a command line. Empty if there is no preparation.
+    pub(super) preparation: Vec<Template>,
+    /// The kinds and commands for which the first start waits.
+    pub(super) awaited: Vec<String>,
+    /// It counts from the beginning of the faults.
+    pub(super) start_delay: Option<Span>,
+    pub(super) removing_command: Option<String>,
+}
+
+/// The way in which a program shows that it is ready.
+#[derive(Clone, Debug)]
+pub(super) enum ReadySign {
+    Line(Regex),
+    Port(u16),
+    SetupComplete,
+}
+
+impl ReadySign {
+    /// Continues the name of a program that has not given the sign.
+    pub(super) fn describe_lack(&self) -> String {
+        match self {
+            Self::Line(_) => "does not print the line of `ready_when_prints`".to_owned(),
+            Self::Port(port) => format!("does not listen on the port {port}"),
+            Self::SetupComplete => "does not report `setup_complete`".to_owned(),
+        }
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -77,6 +110,8 @@ pub(super) struct Role {
     pub(super) name: &'static str,
     pub(super) begins: Regex,
     pub(super) ends: Regex,
+    pub(super) is_unique: bool,
+    pub(super) required_within: Option<Span>,
 }
 
 /// The lives in which a program runs. Of several that apply, the greatest one counts.
@@ -119,10 +154,18 @@ impl Program {
             max_start_time: MAX_START_TIME,
             has_faults_at_start: false,
             is_client: false,
+            serves_commands: false,
             roles: Vec::new(),
             is_restarted: false,
             may_finish: false,
             replacements: Vec::new(),
+            host_names: Vec::new(),
+            forbidden_lines: Vec::new(),
+            commands: Commands::default(),
+            preparation: Vec::new(),
+            awaited: Vec::new(),
+            start_delay: None,
+            removing_command: None,
         }
     }
 
@@ -229,6 +272,13 @@ impl Program {
         self
     }
 
+    /// Gives the node a further name in the `/etc/hosts` of all programs, such as `etcd{index}`.
+    #[track_caller]
+    pub fn host_name(mut self, name: &str) -> Self {
+        self.host_names.push(parse("a host name", name, "raw_file"));
+        self
+    }
+
     /// Sets the number of processors that the program is told about, which is 1 by default. Many runtimes start a thread for
     /// each. Only one thread runs at a time in any case.
     ///
@@ -268,7 +318,12 @@ impl Program {
     /// ```
     #[track_caller]
     pub fn ready_when_prints(self, pattern: &str) -> Self {
-        Self { ready: Some(compile(pattern)), ..self }
+        Self { ready: Some(ReadySign::Line(compile(pattern))), ..self }
+    }
+
+    /// Like [`Self::ready_when_prints`], for a node that is ready when it listens on this port of TCP.
+    pub fn ready_when_listens(self, port: u16) -> Self {
+        Self { ready: Some(ReadySign::Port(port)), ..self }
     }
 
     /// Sets the time within which the program must print the line of [`Self::ready_when_prints`]. The default is 60 s.
@@ -292,7 +347,13 @@ impl Program {
     #[track_caller]
     pub fn role(mut self, name: &'static str, begins: &str, ends: &str) -> Self {
         self.roles.retain(|role| role.name != name);
-        self.roles.push(Role { name, begins: compile(begins), ends: compile(ends) });
+        self.roles.push(Role {
+            name,
+            begins: compile(begins),
+            ends: compile(ends),
+            is_unique: false,
+            required_within: None,
+        });
         self
     }
 
@@ -347,7 +408,7 @@ impl<F: Fn(u8) -> Program> ProgramOfEachNode for F {
 }
 
 #[track_caller]
-fn parse(place: &str, text: &str, raw_method: &str) -> Template {
+pub(super) fn parse(place: &str, text: &str, raw_method: &str) -> Template {
     match Template::parse(text) {
         Ok(template) => template,
         Err(mistake) => panic!("in {place}, {mistake} (`{raw_method}` keeps all braces as text)"),
@@ -355,7 +416,7 @@ fn parse(place: &str, text: &str, raw_method: &str) -> Template {
 }
 
 #[track_caller]
-fn compile(pattern: &str) -> Regex {
+pub(super) fn compile(pattern: &str) -> Regex {
     match Regex::new(pattern) {
         Ok(regex) => regex,
         Err(mistake) => panic!("`{pattern}` is no regular expression: {mistake}"),

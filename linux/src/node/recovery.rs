@@ -97,11 +97,16 @@ impl Awaited {
                 exit.ending
             ),
             _ => format!(
-                "is not ready within {waited} after the faults: it does not print the line of `ready_when_prints` after its restart, \
-                 so it may hang"
+                "is not ready within {waited} after the faults: it {} after its restart, so it may hang",
+                describe_missing_sign(node)
             ),
         }
     }
+}
+
+fn describe_missing_sign(node: NodeId) -> String {
+    let sign = with_history(node, |history| history.version.program.ready.clone());
+    sign.map_or_else(|| "is not ready".to_owned(), |sign| sign.describe_lack())
 }
 
 impl Recovery {
@@ -167,7 +172,7 @@ impl Recovery {
         if process.has_accepted() {
             self.listeners.insert(node);
         }
-        if process.has_finished() {
+        if process.has_finished() || process.waits_to_start() {
             self.awaited.remove(&node);
         } else if let Some(server) = self.awaited.get_mut(&node) {
             server.has_accepted = process.has_accepted();
@@ -238,8 +243,8 @@ impl Recovery {
             let leaves_callers_waiting = self.listeners.contains(node) && server.is_called;
             if server.keeps_running(self.now) && !leaves_callers_waiting {
                 report.untested(format!(
-                    "{host} does not print the line of `ready_when_prints` after its restart, so it may hang; if only its \
-                     first start prints that line, use `ready_after` instead"
+                    "{host} {} after its restart, so it may hang; if only its first start does that, use `ready_after` instead",
+                    describe_missing_sign(node)
                 ));
                 continue;
             }

@@ -1,6 +1,8 @@
 //! What the run in the present thread knows about each program. It outlasts crashes and power failures.
 
+use super::commands::Agenda;
 use super::evidence::Evidence;
+use super::installation::Version;
 use super::last_lines::LastLines;
 use super::lines::Line;
 use crate::kernel::Ending;
@@ -13,6 +15,7 @@ use interregnum_sim::run::stored_text::Statement;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
+use std::sync::Arc;
 
 /// The most output of one node in a run.
 const MAX_MEBIBYTES: usize = 32;
@@ -35,6 +38,17 @@ pub(super) struct Run {
     /// The nodes from which a fault has taken synced data without a trace that their kernel could notice.
     pub(super) with_lost_data: NodeSet,
     pub(super) exit_count: u64,
+    /// The program with which each node begins. It is known before the first node starts.
+    pub(super) first_versions: BTreeMap<NodeId, Arc<Version>>,
+    /// That of the first life of the first node.
+    pub(super) seed: Option<u64>,
+    /// The time of the latest step.
+    pub(super) now: Span,
+    pub(super) faults_began_at: Option<Span>,
+    pub(super) agenda: Agenda,
+    pub(super) history: interregnum_workloads::History,
+    /// True once a command, an assertion or a check of lines has been put to the test.
+    pub(super) has_own_check: bool,
 }
 
 /// An end of a program that no fault has asked for.
@@ -47,8 +61,16 @@ pub(super) struct Exit {
 
 pub(super) struct History {
     pub(super) host: String,
-    /// True until the node is ready for the first time.
+    /// The program of the latest life.
+    pub(super) version: Arc<Version>,
+    /// `None` while the program waits for others.
+    pub(super) first_start_at: Option<Span>,
+    pub(super) has_been_ready: bool,
+    /// True while the faults wait for the node.
     pub(super) is_awaited: bool,
+    pub(super) paused_since: Option<Span>,
+    /// Until this time, pauses and rests may have delayed the lines of the node.
+    held_up_until: Span,
     /// True if a client has sent a packet or answered a request. An earlier exit cannot be the effect of a fault on its servers.
     pub(super) has_worked_as_client: bool,
     pub(super) latest_exit: Option<Exit>,
@@ -83,19 +105,30 @@ pub(super) fn failure_of(node: NodeId, what: &str) -> Failure {
 }
 
 impl Run {
+    /// Returns false for a node that has only commands, or their entry point.
+    pub(super) fn is_server(&self, node: NodeId) -> bool {
+        self.first_versions.get(&node).is_none_or(|version| !version.program.serves_commands)
+    }
+
     /// Also adds the first files of earlier lives to `layout`. The disk has only the changes of those files. The
     /// seed of the first life decides the order of names in folders.
     pub(super) fn begin_life(
         &mut self,
         node: NodeId,
-        host: &str,
+        (host, version): (&str, &Arc<Version>),
         life: Life,
         seed: u64,
         layout: &mut Layout,
     ) {
+        self.seed.get_or_insert(seed);
         let history = self.nodes.entry(node).or_insert_with(|| History {
             host: host.to_owned(),
+            version: Arc::clone(version),
+            first_start_at: None,
+            has_been_ready: false,
             is_awaited: true,
+            paused_since: None,
+            held_up_until: Span::ZERO,
             has_worked_as_client: false,
             latest_exit: None,
             has_resumed: false,
@@ -106,6 +139,8 @@ impl Run {
             line_count: 0,
             last_lines: LastLines::default(),
         });
+        history.version = Arc::clone(version);
+        history.paused_since = None;
         let mut inherited = std::mem::take(&mut history.latest_life.1.first_files);
         inherited.retain(|(path, _)| !is_replaced(Path::new(path), layout));
         layout.first_files.extend(inherited);
@@ -135,10 +170,21 @@ impl History {
         ))
     }
 
+    /// Counts a pause or rests of this length. The node then gets as much time again to catch up.
+    pub(super) fn add_stall(&mut self, start: Span, length: Span) {
+        self.held_up_until = self.held_up_until.max(start + length) + length;
+    }
+
+    pub(super) fn is_held_up(&self, now: Span) -> bool {
+        self.paused_since.is_some() || now < self.held_up_until
+    }
+
     pub(super) fn remember(&mut self, line: Line) {
         self.unfinished_line = None;
         self.unseen_lines.pop_front();
-        self.last_lines.add(line);
+        if !line.is_of_command {
+            self.last_lines.add(line);
+        }
     }
 
     /// Returns a sentence about the node, followed by its last lines.

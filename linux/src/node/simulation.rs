@@ -1,12 +1,14 @@
 //! Makes a [`Simulation`] of real programs.
 
+use super::commands::{COMMANDS_KIND, CommandCheck};
 use super::evidence::Evidence;
 use super::facts::{Action, Fact, FileRecord, FileTicket, unwrap_disk};
 use super::installation::{Config, Installation};
+use super::line_checks::{ForbiddenLines, NEVER_PRINTS, UniqueRole};
 use super::lines::Line;
 use super::machine::Process;
 use super::operations::{Ledgers, lists_data};
-use super::program::ProgramOfEachNode;
+use super::program::{Program, ProgramOfEachNode};
 use super::run::with_run;
 use super::supervisor::{Supervisor, log, log_unfinished_line};
 use crate::kernel::files::{Files, Leftovers};
@@ -30,6 +32,7 @@ use std::{io, panic, thread};
 const ONLY_KIND: &str = "node";
 /// The time that a storage engine has to list its data after the faults.
 const MAX_RECOVERY_TIME: Span = Span::secs(10);
+pub(super) const REQUIRED_ROLE_PREFIX: &str = "required: ";
 /// That of a main thread.
 const STACK_BYTES: usize = 8 << 20;
 
@@ -92,6 +95,16 @@ pub trait ProgramKinds {
     /// If a program is missing.
     #[track_caller]
     fn program_kind(self, name: &'static str, count: u8, programs: impl ProgramOfEachNode) -> Self;
+
+    /// Adds the node `commands-0`, mostly for [`Program::of_commands`]. Faults hit only its links, so its commands can remember
+    /// what was acknowledged.
+    #[track_caller]
+    fn command_node(self, program: Program) -> Self
+    where
+        Self: Sized,
+    {
+        self.program_kind(COMMANDS_KIND, 1, program)
+    }
 }
 
 impl<M: Machine<Message: Contains<Message>>> ProgramKinds for Simulation<Mixed<M>> {
@@ -99,6 +112,12 @@ impl<M: Machine<Message: Contains<Message>>> ProgramKinds for Simulation<Mixed<M
         let installed = Kind::install(count, &programs);
         let test = self.kind::<Process>(name, count, installed.configuration(name));
         add_programs(test, Some(name), &installed.0)
+    }
+
+    fn command_node(self, program: Program) -> Self {
+        let installed = Kind::install(1, &program);
+        let test = self.service::<Process>(COMMANDS_KIND, installed.configuration(COMMANDS_KIND));
+        add_programs(test, Some(COMMANDS_KIND), &installed.0)
     }
 }
 
@@ -199,13 +218,49 @@ pub(super) fn add_programs<M: RunsPrograms, F: Frontend<M>>(
         roles.extend(version.program.roles.iter().map(|role| role.name));
         bugs.extend(version.occasion.planted_bug);
     }
-    simulation.with_programs(Support::default(), kind, roles).planted_bugs(bugs)
+    let mut simulation =
+        simulation.with_programs(Support::default(), kind, roles).planted_bugs(bugs);
+    for version in installations.iter().flat_map(Installation::versions) {
+        simulation = add_checks(simulation, kind, &version.program);
+    }
+    simulation
+}
+
+fn add_checks<M: RunsPrograms, F: Frontend<M>>(
+    mut simulation: Simulation<M, F>,
+    kind: Option<&'static str>,
+    program: &Program,
+) -> Simulation<M, F> {
+    if !program.forbidden_lines.is_empty() && !simulation.has_property(NEVER_PRINTS.id) {
+        simulation = simulation.check(ForbiddenLines::new);
+    }
+    for role in &program.roles {
+        let name = role.name;
+        if role.is_unique && !simulation.has_property(UniqueRole::property(name).id) {
+            simulation = simulation.check(move || UniqueRole::new(name));
+        }
+        let id = format!("{REQUIRED_ROLE_PREFIX}{name}");
+        if let Some(within) = role.required_within.filter(|_| !simulation.has_property(&id)) {
+            simulation = simulation.eventually(&id, within, move |cluster| {
+                cluster.any(|machine| <Support as ProgramSupport<M>>::has_role(machine, name))
+            });
+        }
+    }
+    for &name in &program.commands.names {
+        simulation = simulation.with_command(kind, name);
+        if !simulation.has_property(CommandCheck::property(name).id) {
+            simulation = simulation.check(move || CommandCheck::new(name));
+        }
+    }
+    simulation
 }
 
 /// The machine of a test whose nodes may be real programs.
 pub trait RunsPrograms: Machine<Message: Contains<Message>> {
     /// Returns `None` for a node of another kind, as do the other functions.
     fn as_process(&self) -> Option<&Process>;
+    /// Returns the configuration of a program.
+    fn as_config(config: &Self::Config) -> Option<&Config>;
     /// Returns the fact of a program.
     fn as_fact(fact: &Self::Fact) -> Option<&Fact>;
     /// Returns the record of a program.
@@ -219,6 +274,10 @@ pub trait RunsPrograms: Machine<Message: Contains<Message>> {
 impl RunsPrograms for Process {
     fn as_process(&self) -> Option<&Process> {
         Some(self)
+    }
+
+    fn as_config(config: &Config) -> Option<&Config> {
+        Some(config)
     }
 
     fn as_fact(fact: &Fact) -> Option<&Fact> {
@@ -241,6 +300,10 @@ impl RunsPrograms for Process {
 impl<M: Machine<Message: Contains<Message>>> RunsPrograms for Mixed<M> {
     fn as_process(&self) -> Option<&Process> {
         self.get()
+    }
+
+    fn as_config(config: &Self::Config) -> Option<&Config> {
+        config.of::<Process>()
     }
 
     fn as_fact(fact: &Self::Fact) -> Option<&Fact> {
@@ -286,8 +349,10 @@ impl<M: RunsPrograms> RealPrograms<M> for Support {
 
     fn are_ready(&self) -> bool {
         with_run(|run| {
-            let are_ready = run.nodes.values().all(|history| !history.is_awaited);
+            let are_ready = run.nodes.values().all(|history| !history.is_awaited)
+                && run.agenda.follow_start(run.seed.unwrap_or(0));
             if are_ready {
+                run.faults_began_at = Some(run.now);
                 run.start_usage.get_or_insert_with(Usage::of_this_thread);
             }
             are_ready
@@ -296,6 +361,14 @@ impl<M: RunsPrograms> RealPrograms<M> for Support {
 
     fn sigterm(&self) -> M::Message {
         Contains::lower(Message::Sigterm)
+    }
+
+    fn command(&self, name: &'static str) -> Option<M::Message> {
+        Some(Contains::lower(Message::Command(name)))
+    }
+
+    fn take_fault_break(&self) -> Option<Span> {
+        with_run(|run| run.agenda.fault_break.take())
     }
 
     fn outputs(&self) -> ProgramOutputs<M> {
@@ -357,7 +430,7 @@ impl<M: RunsPrograms> RealPrograms<M> for Support {
         }
         with_run(|run| {
             let Some(evidence) = &mut run.evidence else { return };
-            evidence.end_run();
+            evidence.end_run(run.history.to_json());
             for (node, disk) in disks {
                 let Some(history) = run.nodes.get(node) else { continue };
                 let (life, layout) = &history.latest_life;

@@ -15,6 +15,7 @@ use interregnum_sim::check::{Check, Failure, Property, PropertyCounts, Report, V
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{CrashCause, Event, EventKind, EventKinds};
 use interregnum_sim::run::stored_text::Statement;
+use std::sync::Arc;
 
 pub(super) struct Supervisor {
     counts: PropertyCounts,
@@ -45,8 +46,11 @@ impl Supervisor {
             Event::Halted { process, .. } => self.recovery.on_exit(process.node),
             Event::Calm { core } => {
                 self.recovery.on_calm(core, view.nodes());
+                with_run(|run| run.agenda.on_calm(core, Span::nanos(view.now().0)));
                 for process in view.processes() {
-                    if view.start_count(process) > 1 || !view.is_up(process) {
+                    let program = view.machine(process).and_then(M::as_process);
+                    let is_starting = program.is_some_and(|program| !program.is_ready());
+                    if view.start_count(process) > 1 || !view.is_up(process) || is_starting {
                         self.recovery.await_start(process.node);
                         self.see_state(process, view);
                     }
@@ -66,10 +70,10 @@ impl Supervisor {
 impl<M: RunsPrograms> Check<M> for Supervisor {
     fn interest(&self) -> EventKinds {
         use EventKind::{
-            Calm, Crashed, Damaged, Durable, Fact, Halted, Paused, Replaced, Resumed, Sent,
+            Booted, Calm, Crashed, Damaged, Durable, Fact, Halted, Paused, Replaced, Resumed, Sent,
         };
         let of_recovery = EventKinds::of(&[Durable, Damaged, Replaced, Sent, Halted, Calm]);
-        EventKinds::of(&[Fact, Crashed, Paused, Resumed]).union(of_recovery)
+        EventKinds::of(&[Booted, Fact, Crashed, Paused, Resumed]).union(of_recovery)
     }
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
@@ -83,12 +87,25 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
                 log_unfinished_line(node);
                 log(if why == CrashCause::Power { "--- loses power" } else { "--- crashes" });
             }
-            Event::Paused { .. } => log("--- is paused"),
+            Event::Booted { .. } if with_run(|run| run.first_versions.is_empty()) => {
+                introduce_programs(view)
+            }
+            Event::Paused { .. } => {
+                log("--- is paused");
+                with_run(|run| {
+                    if let Some(history) = run.nodes.get_mut(&node) {
+                        history.paused_since = Some(Span::nanos(now.0));
+                    }
+                });
+            }
             Event::Resumed { .. } => {
                 log("--- resumes");
                 with_run(|run| {
                     if let Some(history) = run.nodes.get_mut(&node) {
                         history.has_resumed = true;
+                        if let Some(start) = history.paused_since.take() {
+                            history.add_stall(start, Span::nanos(now.0) - start);
+                        }
                     }
                 });
             }
@@ -96,7 +113,11 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
                 let Some(Fact(action)) = M::as_fact(fact) else { return };
                 self.counts.exercised(now);
                 match action {
-                    Action::ChangedRole { .. } | Action::Called(_) => {}
+                    Action::ChangedRole { .. }
+                    | Action::TookTerm { .. }
+                    | Action::EndedCommand { .. }
+                    | Action::Called(_) => {}
+                    Action::Began => self.recovery.await_start(node),
                     Action::Printed(line) => {
                         log(line.text());
                         with_history(node, |history| history.remember(line.clone()));
@@ -141,14 +162,20 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
     fn after_step(&mut self, process: ProcessId, view: View<'_, M>, _: &mut Report) {
         self.recovery.set_time(view.now());
         self.see_state(process, view);
+        let has_recovered = self.recovery.is_settled();
+        with_run(|run| {
+            run.now = Span::nanos(view.now().0);
+            run.agenda.follow_calm(has_recovered, run.now);
+        });
     }
 
     fn settled(&self) -> bool {
-        self.recovery.is_settled()
+        self.recovery.is_settled() && with_run(|run| run.agenda.is_over())
     }
 
     fn needs_overtime(&self, now: TrueTime) -> bool {
         self.recovery.needs_overtime(now)
+            || with_run(|run| run.agenda.needs_overtime(Span::nanos(now.0)))
     }
 
     fn held_back(&self) -> Option<&Failure> {
@@ -161,6 +188,7 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
         }
         self.recovery.set_time(view.now());
         self.recovery.finish(report);
+        with_run(|run| run.agenda.finish(report));
     }
 
     fn counts(&self) -> Vec<(&'static str, u64)> {
@@ -173,6 +201,18 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
 
     fn tallies(&self) -> Vec<PropertyCounts> {
         vec![self.counts.clone()]
+    }
+}
+
+/// Tells the run of all programs. A node needs to know the others at its first start, but its machine sees only its own.
+fn introduce_programs<M: RunsPrograms>(view: View<'_, M>) {
+    for process in view.processes() {
+        let Some(config) = view.config(process).and_then(M::as_config) else { continue };
+        let version = &config.installation.versions()[0];
+        with_run(|run| {
+            run.first_versions.insert(process.node, Arc::clone(version));
+            run.agenda.add(process.node, &version.program.commands);
+        });
     }
 }
 

@@ -88,6 +88,9 @@ fn describe(
 ) -> String {
     let what = match change {
         None if let Some(words) = describe_socket_fault(fault, whom, length) => words,
+        None if let Some(name) = fault.command_name() => {
+            format!("the command `{}` on {whom}", name.escape_debug())
+        }
         None if fault.is_sigterm() => {
             format!("SIGTERM on {whom}{length}")
         }

@@ -29,11 +29,11 @@ mod validation;
 pub use decode::decode_settings;
 pub use fault::{
     AffectedDisks, AnyKind, Chaos, ChaosKind, ChaosLimits, ChaosSettings, ClockRate, ClockStep,
-    CloggedLinks, Crash, DamagedRecords, DiskErrors, DiskOperation, Fault, FaultFamily, FaultKind,
-    FaultyDisks, FileTarget, HeldMessages, LinkKind, LostChanges, MessageFilter, MessageShare,
-    NamedKind, Partition, PartitionShape, PathPattern, Pause, PowerLoss, START_SEAM, SYNC_SEAM,
-    SeamSide, SeamTrigger, SlowDisk, SlowMessages, SlowNodes, SocketFault, TornWrite,
-    UnavailableDisks, WRITE_SEAM, seams_with,
+    CloggedLinks, CommandKind, Crash, DamagedRecords, DiskErrors, DiskOperation, Fault,
+    FaultFamily, FaultKind, FaultyDisks, FileTarget, HeldMessages, LinkKind, LostChanges,
+    MessageFilter, MessageShare, NamedKind, Partition, PartitionShape, PathPattern, Pause,
+    PowerLoss, START_SEAM, SYNC_SEAM, SeamSide, SeamTrigger, SlowDisk, SlowMessages, SlowNodes,
+    SocketFault, TornWrite, UnavailableDisks, WRITE_SEAM, seams_with,
 };
 pub use hash::{replay_hash, scenario_hash};
 pub use layout::{format_json, to_formatted_json};

@@ -357,7 +357,9 @@ fn describe_shrunk_run(
     original_seed: u64,
 ) -> String {
     let Some(violation) = &outcome.violation else { return original.why.clone() };
-    let describe_fault = |fault: &scenario::Fault| format!("{} at {}", fault.label(), fault.at);
+    let describe_fault = |fault: &scenario::Fault| {
+        format!("{} at {}", fault.command_name().unwrap_or(fault.label()), fault.at)
+    };
     let changes = smallest.members().changes.into_iter();
     let changes = changes.map(|change| format!("change of members at {}", change.at));
     let faults: Vec<_> = changes.chain(smallest.faults.iter().map(describe_fault)).collect();

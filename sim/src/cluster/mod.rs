@@ -93,7 +93,7 @@ pub(crate) use process::{Interruption, PlannedInterruption, Process};
 pub use processor_time::ProcessorTime;
 pub use program_files::ProgramOutputs;
 pub use readiness::Readiness;
-pub use real_programs::RealPrograms;
+pub use real_programs::{NodeCommand, RealPrograms};
 pub(crate) use recordings::RecordedAction;
 pub(crate) use seams::{ANY_WRITE, ReachedSeam, SeamWatch};
 pub(crate) use step::{call_id, client_of};

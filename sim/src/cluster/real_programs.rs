@@ -1,7 +1,7 @@
 //! Nodes whose machines stand for real processes. They need time to start, have files, and can be asked to stop.
 
 use super::{Cluster, Delivery, Driver, ProcessorTime, ProgramOutputs, TraceMark};
-use interregnum_core::{DiskImage, DiskPlace, Input, Machine, NodeId, Span};
+use interregnum_core::{DiskImage, DiskPlace, Input, Machine, NodeId, NodeSet, Span};
 use interregnum_files::Loss;
 use std::fmt::Debug;
 use std::path::Path;
@@ -17,6 +17,16 @@ pub trait RealPrograms<M: Machine>: Debug + Send + Sync {
 
     /// Returns the message that asks a program to stop.
     fn sigterm(&self) -> M::Message;
+
+    /// Returns the message that starts a command.
+    fn command(&self, _name: &'static str) -> Option<M::Message> {
+        None
+    }
+
+    /// Returns the time without faults for which a command has asked since the last call.
+    fn take_fault_break(&self) -> Option<Span> {
+        None
+    }
 
     /// Returns the functions by which faults recognise files and printed lines.
     fn outputs(&self) -> ProgramOutputs<M>;
@@ -49,7 +59,40 @@ pub trait RealPrograms<M: Machine>: Debug + Send + Sync {
     fn take_processor_time(&self) -> ProcessorTime;
 }
 
+/// A command that a user has brought for real programs.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct NodeCommand {
+    /// The name of its executable.
+    pub name: &'static str,
+    /// The nodes that have it.
+    pub nodes: NodeSet,
+}
+
+impl NodeCommand {
+    /// Takes the fields in their order.
+    #[must_use]
+    pub const fn new(name: &'static str, nodes: NodeSet) -> Self {
+        Self { name, nodes }
+    }
+}
+
 impl<M: Machine> Cluster<M> {
+    /// Delivers the message of a fault to the present life of a process.
+    pub(crate) fn send_from_fault(
+        &mut self,
+        process_index: usize,
+        fault: u32,
+        message: M::Message,
+        driver: &mut impl Driver<M>,
+    ) {
+        let process = &self.processes[process_index];
+        let input = Input::Message { from: process.id, message };
+        let delivery = Delivery::for_life(process.life, input, TraceMark(None));
+        self.schedule_delivery(process_index, delivery, Span::ZERO, driver);
+        self.record_fault_effect(fault);
+    }
+
     /// Delivers a request to stop. Once the process has ended, it stays down until the fault is released.
     pub(crate) fn ask_to_stop(
         &mut self,
@@ -64,10 +107,7 @@ impl<M: Machine> Cluster<M> {
         }
         process.faults_keeping_down.insert(fault);
         process.is_asked_to_stop = true;
-        let input = Input::Message { from: process.id, message };
-        let delivery = Delivery::for_life(process.life, input, TraceMark(None));
-        self.schedule_delivery(process_index, delivery, Span::ZERO, driver);
-        self.record_fault_effect(fault);
+        self.send_from_fault(process_index, fault, message, driver);
     }
 
     /// Returns the disks that the nodes which are down would find at their next start. The run must be over.

@@ -7,8 +7,9 @@ use crate::check::{Property, PropertyKind};
 use crate::registry::{AnySystem, Registry, common_counter_names, system_counter_names};
 use crate::run::configured_system::ConfiguredSystem;
 use crate::scenario::{
-    ChaosLimits, ChaosSettings, Expectation, ExpectedResult, Fault, FaultFamily, Members, Mistake,
-    Scenario, ScenarioChecker, SystemNames, path_step, split_role_and_part, suggest_name,
+    ChaosLimits, ChaosSettings, CommandKind, Expectation, ExpectedResult, Fault, FaultFamily,
+    Members, Mistake, NamedKind, Scenario, ScenarioChecker, SystemNames, path_step,
+    split_role_and_part, suggest_name,
 };
 use interregnum_core::NodeSet;
 
@@ -61,6 +62,7 @@ pub(super) fn check_against_setup(system: &dyn ConfiguredSystem) -> Vec<Mistake>
     }
     mistakes.extend(faults_without_store(scenario, system.service_faults()));
     mistakes.extend(unknown_clients(system));
+    mistakes.extend(impossible_commands(system));
     if scenario.expect.at_most.is_empty() {
         return mistakes;
     }
@@ -102,6 +104,28 @@ fn unknown_clients(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
         (highest >= count).then(|| Mistake::new(format!("faults[{index}]"), message))
     });
     mistakes.collect()
+}
+
+/// Returns a mistake for each listed fault that starts an unknown command, or one whose prefix gives it another time.
+fn impossible_commands(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
+    let names = Vec::from_iter(system.commands().iter().map(|command| command.name));
+    let mut mistakes = Vec::new();
+    for (index, fault) in system.scenario().faults.iter().enumerate() {
+        if fault.named_kind() != Some(NamedKind::Command) {
+            continue;
+        }
+        let path = format!("faults[{index}].command.name");
+        let name = fault.command_name().unwrap_or_default();
+        if !names.contains(&name) {
+            let message = format!("no folder of commands has `{}`", name.escape_debug());
+            let help = suggest_name(name, "the commands", names.iter().copied());
+            mistakes.push(Mistake { help, ..Mistake::new(path, message) });
+        } else if CommandKind::of(name).runs_without_faults() {
+            let message = format!("`{name}` runs by itself, while no fault lasts");
+            mistakes.push(Mistake::new(path, message).with_help("leave it out"));
+        }
+    }
+    mistakes
 }
 
 fn impossible_counts(

@@ -158,10 +158,12 @@ impl<S: System> Run<'_, S> {
 }
 
 impl RunView<'_> {
-    /// Returns true if any planned fault has begun. Changes of members do not count.
+    /// Returns true if any planned fault has begun. Changes of members and commands do not count.
     pub(super) fn had_faults(&self) -> bool {
         let mut faults = self.plan.faults.iter().zip(self.fault_states);
-        faults.any(|(planned, state)| state.has_begun() && planned.change.is_none())
+        faults.any(|(planned, state)| {
+            state.has_begun() && planned.change.is_none() && planned.fault.command_name().is_none()
+        })
     }
 
     /// Chooses the nodes and shared disks to heal.

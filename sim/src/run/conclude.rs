@@ -213,7 +213,7 @@ impl RunView<'_> {
         let parts = [
             (
                 Untested::RandomFaults,
-                scenario.chaos.is_some() && !report.has_random_effect(scenario.faults.len()),
+                scenario.chaos.is_some() && !report.has_random_effect(scenario),
             ),
             (Untested::PlantedBug, counts.get(DEVIATIONS) == Some(&0)),
         ];

@@ -2,6 +2,7 @@
 
 use super::staging::tolerance;
 use crate::check::{PlantedBug, Property};
+use crate::cluster::NodeCommand;
 use crate::scenario::{ChaosKind, Mistake, Scenario};
 use crate::system::{NodeKind, Setup, System, Tolerance, means_processes};
 use interregnum_core::{NodeSet, Span, WallTime};
@@ -38,6 +39,7 @@ pub(crate) trait ConfiguredSystem {
     fn tolerance(&self) -> Tolerance;
     fn calm_bound(&self) -> Span;
     fn program_nodes(&self) -> NodeSet;
+    fn commands(&self) -> Vec<NodeCommand>;
     fn always_healed(&self) -> NodeSet;
     fn unworkable_settings(&self) -> Vec<Mistake>;
     fn probes(&self) -> Option<Vec<&'static str>>;
@@ -156,6 +158,10 @@ impl<S: System> ConfiguredSystem for WithSetup<'_, S> {
 
     fn program_nodes(&self) -> NodeSet {
         self.system.program_nodes(self.setup)
+    }
+
+    fn commands(&self) -> Vec<NodeCommand> {
+        self.system.commands(self.setup)
     }
 
     fn always_healed(&self) -> NodeSet {

@@ -103,6 +103,8 @@ struct Run<'r, S: System> {
     calm_phase: Option<CalmPhase>,
     /// `None` unless the calm phase found no set of nodes that can serve.
     calm_obstacle: Option<CalmObstacle>,
+    /// No fault begins before this time, because a command has asked for that.
+    fault_break_ends_at: TrueTime,
     monitor: &'r dyn Monitor,
     /// True while workload code runs, so that a panic is attributed to it.
     is_workload_running: bool,
@@ -266,6 +268,7 @@ impl<'r, S: System> Run<'r, S> {
             calm_since: None,
             calm_phase: None,
             calm_obstacle: None,
+            fault_break_ends_at: TrueTime::ZERO,
             monitor,
             is_workload_running: false,
             later_seed: seed,
@@ -324,6 +327,7 @@ impl<'r, S: System> Run<'r, S> {
             if self.cluster.has_pending_faults() {
                 self.handle_pending_faults();
             }
+            self.grant_fault_break();
             if self.timeline.observers.service.needs_recheck() {
                 let view = self.timeline.view(&self.cluster);
                 self.timeline.observers.service.recheck_quorum(view);

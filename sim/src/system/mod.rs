@@ -199,6 +199,11 @@ pub trait System: Send + Sync + 'static {
         NodeSet::EMPTY
     }
 
+    /// Returns the commands of the real programs, each name once.
+    fn commands(&self, setup: &Setup<'_, Self>) -> Vec<crate::cluster::NodeCommand> {
+        Vec::new()
+    }
+
     /// Returns the correct time of wall clocks at the start of a run. `None` stands for 14 November 2023, 22:13:20 UTC.
     fn wall_clock_start(&self) -> Option<WallTime> {
         None

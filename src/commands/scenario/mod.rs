@@ -242,7 +242,7 @@ fn create_scenario(
         None => program.registry.iter().next().ok_or("this program has no system")?,
     };
     let schema = schema_line(path);
-    let text = match WorkloadScenario::first_for(system.id(), workload) {
+    let text = match WorkloadScenario::first_for(system, workload) {
         Some(scenario) => with_schema_line(&scenario.text(system), &schema),
         None if workload.is_some() => {
             return Err("`--workload` needs `--programs FILE` or `--module node.wasm`".into());

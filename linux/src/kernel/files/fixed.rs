@@ -11,6 +11,9 @@ use std::fmt::Write;
 
 /// The device to which the SDKs of Antithesis write. Unlike a file, it takes no space on the disk and meets none of its faults.
 pub(crate) const ASSERTIONS_PATH: &str = "/dev/assertions";
+/// The folder of `ANTITHESIS_OUTPUT_DIR`.
+pub(crate) const OUTPUT_FOLDER: &str = "/var/antithesis";
+pub(crate) const HISTORY_PATH: &str = "/var/antithesis/history.json";
 
 pub(super) struct FixedFile {
     pub(super) path: &'static str,
@@ -137,6 +140,8 @@ pub(super) const FIXED_FILES: &[FixedFile] = &[
     fixed("/sys/dev/block/254:0", Source::Link("../../block/vda")),
     fixed("/sys/devices/system/cpu/online", Source::Made(processor_range)),
     fixed("/sys/devices/system/cpu/possible", Source::Made(processor_range)),
+    fixed(HISTORY_PATH, Source::Made(|kernel| kernel.history.clone())),
+    fixed("/var/antithesis/sdk.jsonl", Source::Link(ASSERTIONS_PATH)),
     fixed("/var/run", Source::Link("/run")),
 ];
 
@@ -196,6 +201,8 @@ fn hosts(kernel: &Kernel) -> String {
             }
         }
         names.push(node.to_string());
+        let further = kernel.launch.further_names.iter().filter(|(owner, _)| *owner == node);
+        names.extend(further.map(|(_, name)| name.clone()));
         if node == hosts.own {
             names.retain(|name| *name != kernel.launch.host_name);
             names.insert(0, kernel.launch.host_name.clone());

@@ -1,11 +1,12 @@
 //! The tree that a node has before it changes anything.
 
-use super::Files;
 use super::file_systems::MOUNTED;
 use super::fixed::FIXED_FILES;
 use super::tree::{Node, Tree};
+use super::{Files, PreparedFiles};
 use interregnum_files::{FileId, FirstFiles, Kind, Level};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// The working folder of the first process, and the home of the user.
 pub(crate) const HOME: &str = "/home/node";
@@ -35,6 +36,8 @@ pub(crate) struct Layout {
     pub(crate) first_files: Vec<(String, Vec<u8>)>,
     /// Real files and folders that the node can read besides those of the system, each after the path at which it sees them.
     pub(crate) mounts: Vec<(String, PathBuf)>,
+    /// They take the place of first files with the same paths, and are the same in all lives.
+    pub(crate) prepared: Arc<PreparedFiles>,
     /// It is the same in all lives.
     pub(crate) level: Level,
     /// It decides the order of the names in folders, and is the same in all lives.
@@ -78,6 +81,7 @@ impl Layout {
             // Programs often replace their configuration through a temporary file beside it.
             builder.tree.read_only.remove(&folder);
         }
+        self.prepared.add_to(&mut builder.files)?;
         Ok((builder.files, builder.tree))
     }
 }

@@ -13,6 +13,7 @@ pub(super) mod mappings;
 pub(super) mod names;
 pub(super) mod open;
 mod paths;
+mod prepared;
 mod processes;
 mod real;
 mod regular;
@@ -23,12 +24,13 @@ pub(super) mod transfers;
 mod tree;
 
 pub(crate) use errors::Question;
-pub(crate) use fixed::ASSERTIONS_PATH;
+pub(crate) use fixed::{ASSERTIONS_PATH, HISTORY_PATH, OUTPUT_FOLDER};
 pub(super) use inotify::Inotify;
 pub(crate) use interregnum_files::{DiskChange, Record, Ticket};
 pub(crate) use layout::{HOME, Layout, within_home};
 pub(super) use open::{Executable, OpenFile};
 pub(super) use paths::ProcessFiles;
+pub(crate) use prepared::PreparedFiles;
 pub(super) use syncs::{SyncKind, SyncWait};
 
 use super::call::Stop;

@@ -3,7 +3,7 @@
 use super::{Object, ObjectId};
 use crate::kernel::call::{Call, Outcome};
 use crate::kernel::tasks::Pid;
-use crate::kernel::{Kernel, Output};
+use crate::kernel::{JobId, Kernel, Stream};
 use libc::*;
 use nix::errno::Errno;
 use std::collections::{BTreeMap, BTreeSet};
@@ -157,12 +157,17 @@ impl Kernel {
     }
 
     /// Gives the first process its standard streams. Unless it is a client, its input is empty, and its output and error are one.
-    pub(in crate::kernel) fn open_standard_descriptors(&mut self, process: Pid) {
+    pub(in crate::kernel) fn open_standard_descriptors(
+        &mut self,
+        process: Pid,
+        job: Option<JobId>,
+    ) {
         let [input, writer] = self.create_pipe(0);
-        let error = self.create_object(Object::Console(Output::Printed), O_WRONLY);
+        let log = job.map_or(Stream::Log, Stream::OfJob);
+        let error = self.create_object(Object::Console(log), O_WRONLY);
         let mut output = error;
         if self.launch.is_client {
-            output = self.create_object(Object::Console(Output::Answered), O_WRONLY);
+            output = self.create_object(Object::Console(Stream::Answers), O_WRONLY);
             self.objects.input = Some(input);
         }
         for (number, object) in [(0, input), (1, output), (2, error)] {

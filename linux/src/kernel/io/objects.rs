@@ -9,7 +9,7 @@ use super::unix::{UnixName, UnixSocket};
 use crate::kernel::call::{Call, Channel, Outcome};
 use crate::kernel::files::{Inotify, OpenFile};
 use crate::kernel::tasks::{Pid, SignalSet, Tid};
-use crate::kernel::{Kernel, Output};
+use crate::kernel::{Kernel, Stream};
 use libc::*;
 use litemap::LiteMap;
 use nix::errno::Errno;
@@ -49,8 +49,8 @@ pub(in crate::kernel) struct Objects {
 pub(in crate::kernel) enum Object {
     /// A file, a folder or a device such as `/dev/null`.
     File(OpenFile),
-    /// The standard output or error of the first process. The function turns a write into an output of the kernel.
-    Console(fn(Vec<u8>) -> Output),
+    /// The standard output or error of the first process, or of a job.
+    Console(Stream),
     /// One end of the pipe with this name.
     Pipe(ObjectId),
     /// A socket of TCP or UDP, with its number in the network.

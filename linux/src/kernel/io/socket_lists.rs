@@ -7,9 +7,10 @@ use libc::{SOCK_DGRAM, c_int};
 use std::fmt::Write;
 use std::net::{IpAddr, SocketAddr};
 
-/// The numbers of two states of TCP, which UDP uses, too.
+/// The numbers of states of TCP. UDP uses the first two, too.
 const ESTABLISHED: u8 = 1;
 const CLOSED: u8 = 7;
+const LISTENING: u8 = 10;
 /// The flag of a Unix socket that listens.
 const ACCEPTS_CONNECTIONS: u32 = 1 << 16;
 
@@ -37,6 +38,15 @@ impl Kernel {
             }
         }
         lines.concat()
+    }
+
+    /// Returns true if a TCP socket listens on this port.
+    pub(crate) fn listens_on(&self, port: u16) -> bool {
+        self.objects.all().any(|(_, description)| {
+            let Object::Internet(socket) = description.object else { return false };
+            self.net.tcp_state(socket).is_ok_and(|state| state == LISTENING)
+                && self.net.local_address(socket).is_ok_and(|address| address.port() == port)
+        })
     }
 
     /// Returns the addresses, the state and the queues of a socket, or `None` if the list of this family lacks it.

@@ -3,8 +3,8 @@
 use super::buffers::Buffers;
 use super::readiness::partial_result;
 use super::{Object, ObjectId};
-use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Outcome, Stop};
+use crate::kernel::{Kernel, Output};
 use libc::*;
 use nix::errno::Errno;
 use syscalls::Sysno;
@@ -250,8 +250,8 @@ impl Kernel {
         envelope: &Envelope,
     ) -> Outcome {
         let result = match *self.object(id) {
-            Object::Console(output) => {
-                self.outputs.push(output(bytes.to_vec()));
+            Object::Console(stream) => {
+                self.outputs.push(Output::Printed(stream, bytes.to_vec()));
                 Ok(bytes.len())
             }
             Object::Pipe(pipe) => self.write_pipe(pipe, bytes),

@@ -121,6 +121,7 @@ impl Kernel {
         let parent = self.process(call.process);
         let child = Process {
             parent: call.process,
+            job: parent.job,
             descriptors,
             files: parent.files.clone(),
             program: parent.program.clone(),

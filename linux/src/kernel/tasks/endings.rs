@@ -230,7 +230,7 @@ impl Kernel {
             Ending::Killed(signal) => self.tell_parent(id, CLD_KILLED, signal),
         }
         let adopter = self.adopter_of_orphans(id);
-        let Process { program, child_news, .. } =
+        let Process { program, child_news, job, .. } =
             self.processes.remove(&id).expect("the process exists");
         let mut orphans = Vec::new();
         for (child, process) in &mut self.processes {
@@ -241,9 +241,16 @@ impl Kernel {
         }
         // A script or a daemon may leave the work to its children.
         let has_failed = id == self.first_process && ending != Ending::Exited(0);
-        if (has_failed || self.processes.is_empty()) && !self.is_over {
+        if let Some(job) = job {
+            if job.0 == id {
+                self.outputs.push(Output::JobEnded(job, ending));
+            }
+        } else if (has_failed || self.processes_of(None).is_empty())
+            && !self.is_over
+            && !self.has_dropped_program
+        {
             self.outputs.push(Output::Ended(ending));
-            self.is_over = true;
+            self.is_over = has_failed || self.processes.is_empty();
         } else if let Ending::Killed(signal @ (SIGSEGV | SIGBUS | SIGILL | SIGFPE | SIGABRT)) =
             ending
         {

@@ -1,6 +1,6 @@
 //! Starts programs. Each gets a new real process, so the first program of a node and a later one begin alike.
 
-use super::{Pid, Process, SignalSet, Tid, thread_name};
+use super::{JobId, Pid, Process, SignalSet, Tid, thread_name};
 use crate::kernel::breakpoints::SharedStops;
 use crate::kernel::call::{Call, Channel, Outcome, Stop};
 use crate::kernel::files::Executable;
@@ -87,18 +87,23 @@ fn read_texts(memory: Memory, list: usize) -> Outcome<Vec<Vec<u8>>> {
 
 impl Kernel {
     /// An error continues the name of the node.
-    pub(in crate::kernel) fn start_first_process(&mut self) -> Result<(), String> {
-        let id = self.first_process;
-        self.processes.insert(id, Process::first(id, self.uptime()));
-        self.open_standard_descriptors(id);
+    pub(super) fn start_process(
+        &mut self,
+        id: Pid,
+        job: Option<JobId>,
+        command: &[String],
+        environment: &[String],
+    ) -> Result<(), String> {
+        self.processes.insert(id, Process { job, ..Process::first(id, self.uptime()) });
+        self.open_standard_descriptors(id, job);
         let as_bytes =
             |texts: &[String]| Vec::from_iter(texts.iter().map(|text| text.clone().into_bytes()));
-        let path = self.launch.command.first().cloned().unwrap_or_default();
+        let path = command.first().cloned().unwrap_or_default();
         let request = Request {
             folder: AT_FDCWD,
             path: path.clone().into_bytes(),
-            arguments: as_bytes(&self.launch.command),
-            environment: as_bytes(&self.launch.environment),
+            arguments: as_bytes(command),
+            environment: as_bytes(environment),
             mask: SignalSet::default(),
         };
         match self.execute(id, request) {

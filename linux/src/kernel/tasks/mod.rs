@@ -5,6 +5,7 @@ pub(super) mod endings;
 pub(super) mod execution;
 pub(super) mod futexes;
 pub(super) mod identity;
+mod jobs;
 pub(super) mod limits;
 mod mappings;
 mod priority_locks;
@@ -13,6 +14,7 @@ mod signals;
 pub(super) mod timers;
 
 pub(super) use futexes::Futexes;
+pub(crate) use jobs::JobId;
 pub(super) use signals::{SignalInfo, SignalSet};
 pub(super) use timers::TimerName;
 
@@ -50,6 +52,8 @@ const fn as_result(id: c_int) -> usize {
 
 pub(super) struct Process {
     pub(super) parent: Pid,
+    /// `None` for the node's own program.
+    job: Option<JobId>,
     pub(super) descriptors: DescriptorTable,
     pub(super) files: ProcessFiles,
     /// The path of its binary as the node sees it, without symbolic links.
@@ -90,6 +94,7 @@ impl Process {
     fn first(id: Pid, started_at: Span) -> Self {
         Self {
             parent: INIT,
+            job: None,
             descriptors: DescriptorTable::default(),
             files: ProcessFiles::default(),
             program: String::new(),

@@ -143,7 +143,7 @@ impl Kernel {
     pub(crate) fn signal_from_outside(&mut self, signal: c_int) {
         let mut receivers = vec![self.first_process];
         if !self.processes.contains_key(&self.first_process) {
-            receivers = self.processes.keys().copied().collect();
+            receivers = self.processes_of(None);
         }
         for process in receivers {
             self.send_to_process(process, SignalInfo::from_process(signal, INIT));

@@ -4,7 +4,8 @@ use super::kinds::InstalledKind;
 use super::preferred_servers::PreferredServers;
 use crate::node::installation::Config;
 use crate::node::machine::Process;
-use crate::node::simulation::add_programs;
+use crate::node::run::with_run;
+use crate::node::simulation::{REQUIRED_ROLE_PREFIX, add_programs};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{Duration, SeamTrigger};
 use interregnum_testkit::{Conventions, Frontend, Simulation};
@@ -15,28 +16,36 @@ use std::slice;
 
 type ProgramsSystem = Simulation<Process, Command>;
 
-pub(super) fn system_of(kinds: &[InstalledKind]) -> ProgramsSystem {
+pub(super) fn system_of(kinds: &[InstalledKind], workload: Option<String>) -> ProgramsSystem {
     let node_kinds = kinds.iter().map(|installed| installed.kind.clone()).collect();
     let installed = kinds.to_vec();
-    let mut system = Simulation::of_frontend(conventions(), node_kinds, move |node, all| {
-        let own = installed.iter().find(|it| it.kind.nodes.contains(node));
-        Config::new(&own.expect("each node has a kind").installation, node, all.iter().collect())
-    });
+    let has_client = kinds.iter().any(|installed| installed.kind.is_client);
+    let mut system =
+        Simulation::of_frontend(conventions(has_client), node_kinds, move |node, all| {
+            let own = installed.iter().find(|it| it.kind.nodes.contains(node));
+            Config::new(
+                &own.expect("each node has a kind").installation,
+                node,
+                all.iter().collect(),
+            )
+        });
     for InstalledKind { kind, installation } in kinds {
         system = add_programs(system, Some(kind.name), slice::from_ref(installation));
     }
-    system
+    system.with_workload_of_bugs(workload)
 }
 
-const fn conventions() -> Conventions {
+const fn conventions(has_client: bool) -> Conventions {
     let mut conventions = Conventions::OF_TESTS;
     conventions.has_old_replies = false;
     conventions.sorts_roles = true;
     conventions.tolerates_listed_kinds = true;
     conventions.serves_only_with_all_nodes = true;
     conventions.clock_rate_ppm = Some(1_000);
-    // The checks of the workload keep the run going until the servers have recovered.
-    conventions.min_calm_time_of_programs = Span::ZERO;
+    if has_client {
+        // The checks of the workload keep the run going until the servers have recovered.
+        conventions.min_calm_time_of_programs = Span::ZERO;
+    }
     conventions
 }
 
@@ -70,8 +79,9 @@ impl Frontend<Process> for Command {
     const PROPERTIES: &'static [Property] = &PROPERTIES;
     const SERVICE: Option<&'static Property> = Some(&SERVED);
 
-    fn has_clients(_: &ProgramsSystem) -> bool {
-        true
+    fn has_clients(system: &ProgramsSystem) -> bool {
+        // The system without programs stands for any file.
+        system.node_kinds().is_empty() || !client_nodes(system).is_empty()
     }
 
     fn has_local_calls(_: &ProgramsSystem) -> bool {
@@ -82,6 +92,15 @@ impl Frontend<Process> for Command {
         system: &ProgramsSystem,
         setup: &Setup<'_, ProgramsSystem>,
     ) -> Result<Box<dyn Workload<Process>>, Vec<Mistake>> {
+        if !Self::has_clients(system) {
+            if !setup.scenario.workload_in_file().is_empty() {
+                let mistake = Mistake::new("workload", "a workload needs a client");
+                return Err(vec![
+                    mistake.with_help("leave it out, or add `client` to the file of `--programs`"),
+                ]);
+            }
+            return Ok(Box::new(Clients::new(setup.load.clone(), Callers::Local(NodeSet::EMPTY))));
+        }
         setup.load.check(setup.scenario)?;
         let clients = client_nodes(system);
         let needed = setup.load.name.min_clients();
@@ -96,6 +115,7 @@ impl Frontend<Process> for Command {
         }
         let mut workload =
             Clients::new(setup.load.clone(), Callers::Local(clients)).naming_servers();
+        workload = workload.never_naming(nodes_without_data(system, setup));
         if !setup.scenario.workload.contains_key("keys") {
             workload = workload.with_fresh_keys();
         }
@@ -106,6 +126,11 @@ impl Frontend<Process> for Command {
         system: &ProgramsSystem,
         setup: &Setup<'_, ProgramsSystem>,
     ) -> Vec<Box<dyn Check<Process>>> {
+        if !Self::has_clients(system) {
+            let is_required = |it: &Property| it.id.starts_with(REQUIRED_ROLE_PREFIX);
+            let requires_role = system.properties().iter().any(is_required);
+            return Vec::from_iter((!requires_role).then(|| SomeCheck.into_check()));
+        }
         let callers = Callers::Local(client_nodes(system));
         let mut checks = checks(setup.load, callers, setup.settings.recovery.0);
         let kinds = system.node_kinds().iter().map(|kind| kind.nodes).collect();
@@ -121,6 +146,36 @@ impl Frontend<Process> for Command {
 fn client_nodes(system: &ProgramsSystem) -> NodeSet {
     let kinds = system.node_kinds();
     kinds.iter().find(|kind| kind.is_client).map_or(NodeSet::EMPTY, |kind| kind.nodes)
+}
+
+/// Returns the node of the commands, and the servers that may leave their cluster.
+fn nodes_without_data(system: &ProgramsSystem, setup: &Setup<'_, ProgramsSystem>) -> NodeSet {
+    let mut nodes = NodeSet::EMPTY;
+    for process in system.deploy(setup).into_iter().flat_map(|deployment| deployment.processes) {
+        let program = &process.config.installation.versions()[0].program;
+        if program.serves_commands || program.removing_command.is_some() {
+            nodes.insert(process.id.node);
+        }
+    }
+    nodes
+}
+
+/// Makes a run without a workload inconclusive if it has only kept its programs running.
+struct SomeCheck;
+
+impl CheckRule<Process> for SomeCheck {
+    const PROPERTIES: &[Property] = &[];
+    const EVENTS: EventKinds = EventKinds::of(&[]);
+
+    fn observe(&mut self, _: &Event<'_, Process>, _: View<'_, Process>, _: &mut Judge) {}
+
+    fn finish(&mut self, _: View<'_, Process>, judge: &mut Judge) {
+        if !with_run(|run| run.has_own_check) {
+            judge.untested(
+                "nothing checks the servers; add a `client`, `commands`, a `unique` role or `never_prints`".to_owned(),
+            );
+        }
+    }
 }
 
 #[cfg(test)]
@@ -140,7 +195,7 @@ mod tests {
         ]);
         let client = json!({ "count": 1, "command": ["true"] });
         let file = json!({ "version": 1, "servers": servers, "client": client }).to_string();
-        system_of(&Programs::read(file.as_bytes(), Path::new("/"), &[]).unwrap().kinds)
+        system_of(&Programs::read(file.as_bytes(), Path::new("/"), &[]).unwrap().kinds, None)
     }
 
     #[test]

@@ -21,20 +21,26 @@ pub(super) struct ProgramsFile {
     /// The kinds of servers. Their nodes are numbered in this order, from 0.
     #[schemars(length(min = 1))]
     pub(super) servers: Vec<Server>,
-    /// The program that performs the requests of the workload. Its nodes come after those of the servers.
-    pub(super) client: Client,
+    /// The program that performs the requests of a workload. Its nodes come after those of the servers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) client: Option<Client>,
+    /// The workload of the client if the command line names none, such as `lin-kv`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) workload: Option<String>,
+    /// Checks, load and tasks of an operator. They run on the last node, of which faults hit only the links.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) commands: Option<CommandNode>,
 }
 
 /// Defines a struct that has the fields of each program after its own. Serde's `flatten` would lose the places of mistakes.
 macro_rules! with_program_fields {
-    ($(#[$meta:meta])* struct $Name:ident { $($own:tt)* }) => {
+    ($(#[$meta:meta])* struct $Name:ident { $($own:tt)* } $(#[$command_meta:meta])* command) => {
         $(#[$meta])*
         #[derive(Debug, Deserialize, Serialize, JsonSchema)]
         #[serde(deny_unknown_fields)]
         pub(super) struct $Name {
             $($own)*
-            /// The program and its arguments. The program is a name in `PATH`, a path, or one of the `files`. No shell reads them.
-            #[schemars(length(min = 1))]
+            $(#[$command_meta])*
             command: Vec<String>,
             /// Variables of the environment. It otherwise has little more than `PATH` and `HOME`.
             #[serde(default)]
@@ -74,10 +80,10 @@ with_program_fields! {
         /// that line, because a healed server must be ready again after the faults.
         #[serde(default)]
         pub(super) ready_when_prints: Option<String>,
-        /// The time within which a server must print the line of `ready_when_prints`. The default is 60 seconds.
+        /// The time within which a server must show that it is ready. The default is 60 seconds.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub(super) ready_within: Option<Duration>,
-        /// The time after which a server without `ready_when_prints` counts as ready. The default is three seconds.
+        /// The time after which a server without a field `ready_when_…` counts as ready. The default is three seconds.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub(super) ready_after: Option<Duration>,
         /// True if faults and clients do not wait until this server is ready, so that faults can hit its first start.
@@ -97,7 +103,45 @@ with_program_fields! {
         #[serde(default)]
         #[schemars(range(min = 1))]
         pub(super) needs: Option<u8>,
+        /// A port of TCP. The server is ready when it listens there.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schemars(range(min = 1))]
+        pub(super) ready_when_listens: Option<u16>,
+        /// True if the server is ready when it reports `setup_complete`, as the SDKs of Antithesis can.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub(super) ready_when_setup_completes: bool,
+        /// Regular expressions. A line with one of them fails the run.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub(super) never_prints: Vec<String>,
+        /// Further host names of each node, such as `etcd{index}`.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub(super) host_names: Vec<String>,
+        /// A program and its arguments, such as `initdb`. It runs once, without other nodes, and its files are durable.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub(super) prepare: Vec<String>,
+        /// The first start waits until these earlier kinds have been ready, and these commands have succeeded.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub(super) waits_for: Vec<String>,
+        /// The first start comes this long after the faults have begun.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub(super) starts_after: Option<Duration>,
+        /// The command that removes these nodes from their cluster. They may exit once it has begun, and are stopped for good
+        /// once it has succeeded.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub(super) leaves_with: Option<String>,
+        /// Commands that run on these nodes, beside their files.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub(super) commands: Option<ServerCommands>,
+        /// The changes with which a node runs after its first restart.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub(super) upgrade: Option<Variant>,
+        /// The changes that plant each bug, by its name. `interregnum audit` requires that a check catches it.
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        pub(super) planted_bugs: BTreeMap<String, Variant>,
     }
+    /// The program and its arguments. The program is a name in `PATH`, a path, or one of the `files`. No shell reads them.
+    #[schemars(length(min = 1))]
+    command
 }
 
 with_program_fields! {
@@ -108,6 +152,49 @@ with_program_fields! {
         #[schemars(range(min = 1, max = 100))]
         pub(super) count: u8,
     }
+    /// The program and its arguments. The program is a name in `PATH`, a path, or one of the `files`. No shell reads them.
+    #[schemars(length(min = 1))]
+    command
+}
+
+with_program_fields! {
+    /// The node that runs the commands in a folder.
+    struct CommandNode {
+        /// The folder of the executables. The beginning of each name says when it runs, such as `parallel_driver_` or `finally_`.
+        pub(super) folder: String,
+        /// The time within which a command must end. During the faults, it counts from their end. The default is 60 seconds.
+        #[serde(default)]
+        pub(super) ends_within: Option<Duration>,
+    }
+    /// An entry point and its arguments. Commands and faults wait until it reports `setup_complete`, or exits with status 0.
+    #[serde(default)]
+    command
+}
+
+/// The commands of a server. They have its environment and its files.
+#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ServerCommands {
+    /// The folder of the executables.
+    pub(super) folder: String,
+    /// The time within which a command must end. During the faults, it counts from their end. The default is 60 seconds.
+    #[serde(default)]
+    pub(super) ends_within: Option<Duration>,
+}
+
+/// A server that differs from another one in these fields.
+#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Variant {
+    /// Another program and its arguments.
+    #[serde(default)]
+    pub(super) command: Option<Vec<String>>,
+    /// Further variables of the environment, or other values.
+    #[serde(default)]
+    pub(super) env: BTreeMap<String, String>,
+    /// Further files, or other texts.
+    #[serde(default)]
+    pub(super) files: BTreeMap<String, String>,
 }
 
 /// The printed lines that tell when a node has a role.
@@ -118,9 +205,16 @@ pub(super) struct RoleLines {
     pub(super) begins: String,
     /// A regular expression for the line with which it ends. It also ends when the program does.
     pub(super) ends: String,
+    /// True if no two nodes may take the role with the same text in the first group of `begins`. Without a group, no two running
+    /// nodes may have it at once.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) unique: bool,
+    /// The time after the faults within which a node must have the role.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) required_within: Option<Duration>,
 }
 
-/// The fields that servers and clients share.
+/// The fields that all programs share.
 #[derive(Clone, Copy)]
 pub(super) struct ProgramFields<'f> {
     pub(super) command: &'f Vec<String>,

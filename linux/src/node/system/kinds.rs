@@ -1,19 +1,17 @@
 //! Checks the kinds of nodes in the file of `--programs`, and installs their programs.
 
-use super::file::{ProgramsFile, Server};
+use super::file::{CommandNode, ProgramsFile};
 use super::programs::ProgramReader;
 use crate::Hosts;
 use crate::node::client::CLIENT_KIND;
+use crate::node::commands::COMMANDS_KIND;
 use crate::node::installation::Installation;
-use crate::node::program::{Program, Role};
-use interregnum_core::{NodeId, NodeSet, Span};
-use interregnum_files::Level;
-use interregnum_sim::scenario::{FileTarget, path_step};
+use crate::node::program::Program;
+use interregnum_core::{NodeId, NodeSet};
+use interregnum_sim::scenario::{FileTarget, suggest_name};
 use interregnum_sim::system::NodeKind;
-use regex_lite::Regex;
+use interregnum_workloads::Kind;
 
-/// The time that a server gets for its first start, if no line tells when it is ready. Computing takes no simulated time.
-const ASSUMED_START_TIME: Span = Span::secs(3);
 /// These words have a meaning in the targets of faults, or as host names.
 const RESERVED_NAMES: [&str; 7] =
     ["all", "majority", "minority", CLIENT_KIND, "clients", FileTarget::WORD, "localhost"];
@@ -25,7 +23,7 @@ pub(super) struct InstalledKind {
 }
 
 impl ProgramReader<'_> {
-    /// Returns the kinds of servers, and then that of the clients. The result is complete only if there are no mistakes.
+    /// Returns the kinds of servers, and then those of the clients and of the commands. The result is complete only if there are no mistakes.
     pub(super) fn install(&mut self, file: &ProgramsFile) -> Vec<InstalledKind> {
         let kinds = self.number_nodes(file);
         if !self.mistakes.is_empty() {
@@ -37,22 +35,73 @@ impl ProgramReader<'_> {
             named.iter().flat_map(|(_, nodes)| nodes.iter()).collect(),
             named,
         );
+        let mut programs = Vec::new();
+        for (index, server) in file.servers.iter().enumerate() {
+            let path = format!("servers[{index}]");
+            programs.push((self.server(&path, server, &hosts), path));
+        }
+        if let Some(client) = &file.client {
+            let mut program = self.program("client", client.program_fields(), &hosts);
+            self.locate_binary("client", &mut program);
+            program.is_client = true;
+            programs.push((program, "client".to_owned()));
+        }
+        if let Some(commands) = &file.commands {
+            programs.push((self.command_node(commands, &hosts), COMMANDS_KIND.to_owned()));
+        }
+        self.check_workload(file);
+        let commands =
+            Vec::from_iter(programs.iter().flat_map(|(it, _)| it.commands.names.clone()));
+        let mut earlier_kinds = Vec::new();
         let mut installed = Vec::new();
-        for (index, kind) in kinds.into_iter().enumerate() {
-            let server = file.servers.get(index);
-            let path =
-                if server.is_some() { format!("servers[{index}]") } else { "client".to_owned() };
-            let fields = server.map_or(file.client.program_fields(), Server::program_fields);
-            let mut program = self.program(&path, fields, &hosts);
-            match server {
-                Some(server) => self.add_server_fields(&path, server, &hosts, &mut program),
-                None => program.is_client = true,
+        for (kind, (program, path)) in kinds.into_iter().zip(programs) {
+            if let Err((field, mistake)) = program.check_order(&earlier_kinds, &commands) {
+                self.report(&format!("{path}.{field}"), mistake);
             }
-            if let Some(installation) = self.installation(&path, program) {
-                installed.push(InstalledKind { kind, installation });
+            earlier_kinds.push(kind.name);
+            let Some(installation) = self.installation(&path, program) else { continue };
+            if let Err(mistake) = installation.versions()[0].further_names(&hosts, hosts.own) {
+                self.report(&format!("{path}.host_names"), mistake);
             }
+            installed.push(InstalledKind { kind, installation });
         }
         installed
+    }
+
+    fn command_node(&mut self, node: &CommandNode, hosts: &Hosts) -> Program {
+        let fields = node.program_fields();
+        let mut program = self.program(COMMANDS_KIND, fields, hosts);
+        self.add_commands(COMMANDS_KIND, &node.folder, node.ends_within, &mut program);
+        program.serves_commands = true;
+        if fields.command.is_empty() {
+            return program;
+        }
+        self.locate_binary(COMMANDS_KIND, &mut program);
+        program.ready_when_setup_completes().may_finish()
+    }
+
+    fn check_workload(&mut self, file: &ProgramsFile) {
+        let has_bugs = file.servers.iter().any(|server| !server.planted_bugs.is_empty());
+        match &file.workload {
+            Some(name) if !Kind::NAMES.contains(&name.as_str()) => {
+                let help = suggest_name(name, "the workloads", Kind::NAMES.iter().copied());
+                self.report(
+                    "workload",
+                    format!(
+                        "unknown workload `{}`; {}",
+                        name.escape_debug(),
+                        help.unwrap_or_default()
+                    ),
+                );
+            }
+            Some(_) if file.client.is_none() => {
+                self.report("workload", "a workload needs a `client`")
+            }
+            None if has_bugs && file.client.is_some() => {
+                self.report("client", "the runs with planted bugs need a workload; name it in the field `workload` beside `client`");
+            }
+            _ => {}
+        }
     }
 
     fn number_nodes(&mut self, file: &ProgramsFile) -> Vec<NodeKind> {
@@ -63,7 +112,8 @@ impl ProgramReader<'_> {
         let mut next = 0;
         for (index, server) in file.servers.iter().enumerate() {
             let path = format!("servers[{index}]");
-            let is_taken = kinds.iter().any(|kind| kind.name == server.name);
+            let is_taken = kinds.iter().any(|kind| kind.name == server.name)
+                || (server.name == COMMANDS_KIND && file.commands.is_some());
             self.check_name(&format!("{path}.name"), &server.name, is_taken);
             let nodes = self.take_nodes(&path, server.count, &mut next);
             let mut kind = NodeKind::new(server.name.clone().leak(), nodes);
@@ -76,11 +126,19 @@ impl ProgramReader<'_> {
             }
             kinds.push(kind);
         }
-        let mut clients =
-            NodeKind::new(CLIENT_KIND, self.take_nodes("client", file.client.count, &mut next));
-        clients.needed = clients.nodes.len();
-        clients.is_client = true;
-        kinds.push(clients);
+        if let Some(client) = &file.client {
+            let mut clients =
+                NodeKind::new(CLIENT_KIND, self.take_nodes("client", client.count, &mut next));
+            clients.needed = clients.nodes.len();
+            clients.is_client = true;
+            kinds.push(clients);
+        }
+        if file.commands.is_some() {
+            let mut commands =
+                NodeKind::new(COMMANDS_KIND, self.take_nodes(COMMANDS_KIND, 1, &mut next));
+            commands.is_service = true;
+            kinds.push(commands);
+        }
         kinds
     }
 
@@ -99,7 +157,7 @@ impl ProgramReader<'_> {
     }
 
     /// Checks the name of a kind or of a role.
-    fn check_name(&mut self, path: &str, name: &str, is_taken: bool) {
+    pub(super) fn check_name(&mut self, path: &str, name: &str, is_taken: bool) {
         let is_word = |word: &str| {
             word.starts_with(|it: char| it.is_ascii_lowercase())
                 && word.bytes().all(|it| it.is_ascii_lowercase() || it.is_ascii_digit())
@@ -114,53 +172,5 @@ impl ProgramReader<'_> {
         } else if is_taken || is_node_number || RESERVED_NAMES.contains(&name) {
             self.report(path, format!("the name `{name}` is taken; choose another one"));
         }
-    }
-
-    fn add_server_fields(
-        &mut self,
-        path: &str,
-        server: &Server,
-        hosts: &Hosts,
-        program: &mut Program,
-    ) {
-        program.is_restarted = server.restarted;
-        program.has_faults_at_start = server.faults_at_start;
-        program.level = if server.posix_files { Level::Posix } else { Level::Linux };
-        program.assumed_start_time = server.ready_after.map_or(ASSUMED_START_TIME, |time| time.0);
-        if server.ready_after.is_some() && server.ready_when_prints.is_some() {
-            self.report(
-                &format!("{path}.ready_after"),
-                "this server already has `ready_when_prints`; keep only one of them",
-            );
-        }
-        if let Some(time) = server.ready_within {
-            program.max_start_time = time.0;
-            if server.ready_when_prints.is_none() {
-                self.report(
-                    &format!("{path}.ready_within"),
-                    "this is a limit for `ready_when_prints`, which the server lacks; did you mean `ready_after`?",
-                );
-            }
-        }
-        if let Some(pattern) = &server.ready_when_prints {
-            program.ready = self.regex(&format!("{path}.ready_when_prints"), pattern);
-        }
-        for (name, lines) in &server.roles {
-            let path = format!("{path}.roles{}", path_step(name));
-            self.check_name(&path, name, hosts.kinds.iter().any(|(kind, _)| kind == name));
-            let begins = self.regex(&format!("{path}.begins"), &lines.begins);
-            let ends = self.regex(&format!("{path}.ends"), &lines.ends);
-            if let (Some(begins), Some(ends)) = (begins, ends) {
-                program.roles.push(Role { name: name.clone().leak(), begins, ends });
-            }
-        }
-    }
-
-    fn regex(&mut self, path: &str, pattern: &str) -> Option<Regex> {
-        let compiled = Regex::new(pattern);
-        if let Err(reason) = &compiled {
-            self.report(path, format!("this is no regular expression: {reason}"));
-        }
-        compiled.ok()
     }
 }

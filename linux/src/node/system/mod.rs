@@ -3,7 +3,7 @@
 //! | module | holds |
 //! | --- | --- |
 //! | `file` | the fields of the file |
-//! | `kinds`, `programs` | their checks, and the programs that they describe |
+//! | `kinds`, `servers`, `programs` | their checks, and the programs that they describe |
 //! | `definition` | the settings, clients and defaults in which the command differs from a Rust test |
 //! | `preferred_servers` | the note about a client that ignores the server which a read prefers |
 
@@ -12,6 +12,7 @@ mod file;
 mod kinds;
 mod preferred_servers;
 mod programs;
+mod servers;
 
 use definition::system_of;
 use file::ProgramsFile;
@@ -27,6 +28,7 @@ use std::path::{Path, PathBuf};
 #[derive(Default)]
 pub struct Programs {
     kinds: Vec<InstalledKind>,
+    workload: Option<String>,
     hashes: Vec<(String, Fingerprint)>,
 }
 
@@ -72,7 +74,7 @@ impl Programs {
         hashes.sort();
         let fields = serde_json::to_string(&file).unwrap_or_default();
         hashes.push((Self::FIELDS.to_owned(), Fingerprint::of(fields.as_str())));
-        Ok(Self { kinds, hashes })
+        Ok(Self { kinds, workload: file.workload, hashes })
     }
 
     /// The name that stands for the content of the file itself in [`Self::hashes`].
@@ -84,13 +86,19 @@ impl Programs {
         &self.hashes
     }
 
+    /// Returns the workload that the file names for its client.
+    #[must_use]
+    pub fn workload(&self) -> Option<&str> {
+        self.workload.as_deref()
+    }
+
     /// Returns the system `programs`.
     #[must_use]
     // `register` compiles the whole simulator for this system. An inline function is compiled only in the crate that calls
     // it, so the tests of users do not wait for that.
     #[inline]
     pub fn into_system(self) -> Box<dyn AnySystem> {
-        register(system_of(&self.kinds))
+        register(system_of(&self.kinds, self.workload))
     }
 
     /// Returns the JSON schema of the file.

@@ -7,7 +7,7 @@ use crate::node::location::search;
 use crate::node::program::{FirstFile, Program, path_in_node};
 use crate::node::template::Template;
 use interregnum_core::{Fingerprint, FingerprintHasher};
-use interregnum_sim::scenario::{Mistake, path_step};
+use interregnum_sim::scenario::{Duration, Mistake, path_step};
 use std::collections::BTreeMap;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -67,14 +67,8 @@ impl ProgramReader<'_> {
             }
             self.add_hash(&real);
         }
-        let mut texts =
-            fields.command.iter().chain(fields.env.values()).chain(fields.files.values());
-        if texts.any(|text| text.contains(HERE)) {
-            for entry in self.visible_entries {
-                let seen = Path::new(HERE_IN_NODE).join(entry.file_name().unwrap_or_default());
-                program.mounts.insert(path_in_node(&seen), entry.clone());
-            }
-        }
+        let texts = fields.command.iter().chain(fields.env.values()).chain(fields.files.values());
+        self.mount_here_for(texts, &mut program);
         if !(1..=64).contains(&fields.processors) {
             self.report(
                 &format!("{path}.processors"),
@@ -85,25 +79,69 @@ impl ProgramReader<'_> {
         program
     }
 
-    /// Finds the binary of a program.
-    pub(super) fn installation(
+    /// Lets the node read the folder of the file, if one of the texts names it.
+    pub(super) fn mount_here_for<'t>(
+        &self,
+        mut texts: impl Iterator<Item = &'t String>,
+        program: &mut Program,
+    ) {
+        if texts.any(|text| text.contains(HERE)) {
+            for entry in self.visible_entries {
+                let seen = Path::new(HERE_IN_NODE).join(entry.file_name().unwrap_or_default());
+                program.mounts.insert(path_in_node(&seen), entry.clone());
+            }
+        }
+    }
+
+    pub(super) fn add_commands(
         &mut self,
         path: &str,
-        mut program: Program,
-    ) -> Option<Installation> {
+        folder: &str,
+        ends_within: Option<Duration>,
+        program: &mut Program,
+    ) {
+        let real = self.real_path(folder);
+        if let Err(mistake) = program.add_commands(&real) {
+            self.report(&format!("{path}.folder"), mistake);
+        }
+        for name in &program.commands.names {
+            self.add_hash(&real.join(name));
+        }
+        if let Some(Duration(time)) = ends_within {
+            program.commands.time_limit = time;
+        }
+    }
+
+    /// Hashes the binary of a program, and lets a relative path to it begin at the file.
+    pub(super) fn locate_binary(&mut self, path: &str, program: &mut Program) {
         let name = program.name.clone();
+        let is_first_file = program.files.contains_key(&path_in_node(&name));
         if name.as_os_str().is_empty() {
             self.report(&format!("{path}.command"), "the command has no program");
-            return None;
-        }
-        let is_first_file = program.files.contains_key(&path_in_node(&name));
-        if let Ok(rest) = name.strip_prefix(HERE_IN_NODE) {
-            self.add_hash(&self.here.join(rest));
+        } else if let Ok(rest) = name.strip_prefix(HERE_IN_NODE) {
+            let real = self.here.join(rest);
+            if !real.exists() {
+                self.report(
+                    &format!("{path}.command[0]"),
+                    format!("`{}` does not exist", real.display()),
+                );
+            }
+            self.add_hash(&real);
         } else if !is_first_file && name.components().count() > 1 {
             program.name = self.here.join(&name);
             self.add_hash(&program.name);
         } else if !is_first_file && let Some(real) = search(&name) {
             self.add_hash(&real);
+        }
+    }
+
+    pub(super) fn installation(&mut self, path: &str, program: Program) -> Option<Installation> {
+        let is_reported = |mistake: &Mistake| {
+            mistake.path.starts_with(&format!("{path}.command"))
+                || mistake.path == format!("{path}.folder")
+        };
+        if self.mistakes.iter().any(is_reported) {
+            return None;
         }
         let installed = Installation::of(program).and_then(Installation::with_valid_layout);
         installed.map_err(|reason| self.report(&format!("{path}.command[0]"), reason)).ok()
@@ -113,7 +151,7 @@ impl ProgramReader<'_> {
         self.here.join(text.strip_prefix(HERE).map_or(text, |rest| rest.trim_start_matches('/')))
     }
 
-    fn template(&mut self, path: &str, text: &str, hosts: &Hosts) -> Template {
+    pub(super) fn template(&mut self, path: &str, text: &str, hosts: &Hosts) -> Template {
         if text.contains('\0') {
             self.report(path, "this text has a zero byte");
         }

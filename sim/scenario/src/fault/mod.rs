@@ -9,6 +9,7 @@
 //! | `disk` | damaged records, and disks that fail, hang or lie |
 //! | `files` | faults that concern some files of a real program |
 //! | `socket` | reset connections, new addresses and missing descriptors |
+//! | `command` | the start of a user's command |
 //! | `named`, `named_fields` | the kinds that have no field in `Fault`, and their fields in files |
 //! | `nested_fields` | the fields that files have inside `when` and `slow` |
 //! | `seam` | faults that wait for an event instead of a fixed time |
@@ -23,6 +24,7 @@
 
 mod chaos;
 mod clock;
+mod command;
 mod disk;
 mod files;
 mod kinds;
@@ -37,6 +39,7 @@ mod socket;
 
 pub use chaos::{Chaos, ChaosLimits, ChaosSettings};
 pub use clock::{ClockRate, ClockStep};
+pub use command::CommandKind;
 pub use disk::{
     AffectedDisks, DamagedRecords, DiskErrors, DiskOperation, FaultyDisks, SlowDisk, TornWrite,
     UnavailableDisks,
@@ -52,6 +55,7 @@ pub use seam::{START_SEAM, SYNC_SEAM, SeamSide, SeamTrigger, WRITE_SEAM, seams_w
 pub use socket::SocketFault;
 
 use super::{Duration, Target};
+use command::CommandStart;
 use named_fields::{AffectedLinks, AffectedNodes, LinkShare, NodeShare};
 use nested_fields::{SlowInFile, WhenInFile};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -90,6 +94,7 @@ impl Fault {
                 .chain(groups.iter().flatten())
         });
         let peer = kind.message_filter().and_then(|only| only.peer.as_ref());
+        let peer = peer.filter(|_| self.command_name().is_none());
         let targets = kind.target().into_iter().chain(peer).chain(of_partition);
         targets.flat_map(Target::with_inner).collect()
     }
@@ -476,5 +481,7 @@ kinds! {
         withheld_replies "withheld-replies" WithheldReplies(AffectedLinks) in Replies,
         /// Single threads of real programs rest at locks, atomic instructions and system calls, while the others go on.
         thread_rests "thread-rests" ThreadRests(AffectedNodes) in Programs,
+        /// A command of the user starts, such as a driver or the task of an operator.
+        command "command" Command(CommandStart) in Commands,
     }
 }

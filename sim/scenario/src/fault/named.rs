@@ -24,6 +24,8 @@ pub enum FaultFamily {
     Store,
     /// The links, which keep replies for later requests.
     Replies,
+    /// The commands of real programs.
+    Commands,
 }
 
 impl FaultFamily {
@@ -31,6 +33,7 @@ impl FaultFamily {
     pub(crate) const fn requirement(self) -> &'static str {
         match self {
             Self::Programs => "real programs",
+            Self::Commands => "real programs with a folder of commands",
             Self::Sockets => "tokio nodes or real programs",
             Self::Store => "an object store that has this fault",
             Self::Replies => "a test of your own protocol whose links may reorder messages",
@@ -194,7 +197,10 @@ mod tests {
     #[test]
     fn each_kind_is_read_and_written_under_its_name() {
         for &kind in NamedKind::ALL {
-            let named = json!({ "at": "1s", "dice": 7, kind.field(): { "target": "leader" } });
+            let mut named = json!({ "at": "1s", "dice": 7, kind.field(): { "target": "leader" } });
+            if kind == NamedKind::Command {
+                named["command"]["name"] = "compact".into();
+            }
             let fault = read(&named);
             assert_eq!(fault.named_kind(), Some(kind));
             assert_eq!(written(&fault), named);

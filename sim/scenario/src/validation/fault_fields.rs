@@ -122,7 +122,9 @@ impl FaultFields<'_, '_> {
         }
         self.check_ends("target", kind.target());
         let Some(only) = kind.message_filter() else { return };
-        self.check_ends("only.peer", only.peer.as_ref());
+        if NamedKind::of(kind) != Some(NamedKind::Command) {
+            self.check_ends("only.peer", only.peer.as_ref());
+        }
         if let Some(class) = &only.class {
             match NamedKind::of(kind) {
                 Some(named) => self.check_named(named, ratio, only.peer.is_some()),

@@ -10,7 +10,7 @@ use crate::run::outcome::{Caveat, FaultCount, ListedFault};
 use crate::run::plan::{CALM_FAULT, Plan};
 use crate::run::stored_text::Untested;
 use crate::run::traced::TracedFault;
-use crate::scenario::ChaosKind;
+use crate::scenario::{AnyKind, ChaosKind, Scenario};
 use interregnum_core::Span;
 use litemap::LiteMap;
 use std::collections::{BTreeMap, BTreeSet};
@@ -130,12 +130,15 @@ impl FaultReport<'_> {
         idle.unzip()
     }
 
-    /// Returns true if a fault after the first `listed_count` had an effect. The cuts of the calm phase do not count.
-    pub(in crate::run) fn has_random_effect(&self, listed_count: usize) -> bool {
-        let mut random = self.plan.faults.iter().zip(self.effects).skip(listed_count);
+    /// Returns true if a random fault had an effect. The cuts of the calm phase do not count.
+    pub(in crate::run) fn has_random_effect(&self, scenario: &Scenario) -> bool {
+        let counts_no_commands = scenario.random_kinds() != Some(vec![AnyKind::Command]);
+        let mut random = self.plan.faults.iter().zip(self.effects).skip(scenario.faults.len());
         random.any(|(planned, effects)| {
             let is_listed = planned.change.as_ref().is_some_and(|change| !change.optional);
-            planned.id != CALM_FAULT && !is_listed && effects.count > 0
+            // Commands are the load of a test, unless it asks for nothing else.
+            let is_load = counts_no_commands && planned.fault.command_name().is_some();
+            planned.id != CALM_FAULT && !is_listed && !is_load && effects.count > 0
         })
     }
 

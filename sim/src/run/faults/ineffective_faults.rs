@@ -48,6 +48,7 @@ pub(super) fn explain(
             let times = if when.nth > 1 { format!(" {} times", when.nth) } else { String::new() };
             return format!("`{}` was not reached{times} while the fault waited", when.seam);
         }
+        _ if fault.command_name().is_some() => "no running node of its target has the command",
         _ if fault.partition.is_some() => "its targets gave no link to cut",
         _ => "no node matched its target",
     };

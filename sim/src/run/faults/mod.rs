@@ -9,12 +9,14 @@
 //! | --- | --- |
 //! | `targets`, `partitions` | find the processes, nodes and links that a fault hits |
 //! | `effects` | applies the effect of each kind |
+//! | `commands` | starts the commands of users |
 //! | `power_failures`, `lost_changes` | decide which unsynced changes a power failure loses |
 //! | `fault_report`, `ineffective_faults` | describe the faults of a run, and explain why one had no effect |
 
 // A new kind of fault must not compile until each match has decided about it.
 #![deny(clippy::wildcard_enum_match_arm)]
 
+mod commands;
 mod effects;
 pub(super) mod fault_report;
 mod ineffective_faults;
@@ -80,6 +82,9 @@ impl<S: System> Run<'_, S> {
             return;
         }
         let PlannedFault { fault, change, .. } = self.plan.faults[fault_index as usize].clone();
+        if self.timeline.time() < self.fault_break_ends_at && fault.command_name().is_none() {
+            return;
+        }
         match (change, &fault.when) {
             (Some(change), _) => self.begin_change(fault_index, &change),
             (None, None) => self.trigger(fault_index),
@@ -91,6 +96,9 @@ impl<S: System> Run<'_, S> {
     pub(super) fn trigger(&mut self, fault_index: u32) {
         let fault = Arc::clone(&self.plan.faults[fault_index as usize].fault);
         let Some(kind) = fault.fault_kind() else { return };
+        if fault.named_kind() == Some(NamedKind::Command) {
+            return self.start_command(fault_index, &fault);
+        }
         let mut rng = self.fault_rng(fault_index);
         let affected = self.view().resolve_targets_of(kind, &mut rng);
         self.fault_states[fault_index as usize].has_no_target = affected.is_empty();

@@ -8,7 +8,7 @@ use super::fault_generator::FaultGenerator;
 use super::kind_options::{is_left_to_episodes, is_untolerated};
 use super::stable_period::StablePeriod;
 use super::stopped_nodes::tolerated_stops;
-use super::{FaultList, THIRD_PPM, episodes, hung_disks};
+use super::{FaultList, THIRD_PPM, commands, episodes, hung_disks};
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::scenario::{Chaos, ChaosKind, ChaosLimits, Duration, MemberChange, NamedKind, Ratio};
 use interregnum_core::Span;
@@ -103,8 +103,12 @@ pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64)
     generated
         .untolerated_kinds
         .extend(kinds.filter(|kind| is_untolerated(*kind, chaos.limits, &cluster.tolerance)));
-    if cluster.has_programs() && cluster.has_calls {
+    if cluster.has_programs() && (cluster.has_calls || !cluster.commands.is_empty()) {
         generated.add_warm_up(cluster, seed);
+    }
+    if cluster.allows_named(NamedKind::Command) {
+        let rng = SeededRng::new(seed, RandomSource::Chaos(u8::MAX - 4));
+        generated.faults.extend(commands::random_starts(cluster, rng));
     }
     generated.faults.sort_by_key(|fault| fault.at);
     generated.add_stable_period(chaos, cluster, seed);

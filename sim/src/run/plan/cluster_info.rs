@@ -43,8 +43,10 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) requested_kinds: Vec<NamedKind>,
     /// True if only the requested named kinds are drawn, and none together with its carrier.
     pub(super) has_exact_kinds: bool,
-    /// The nodes that run real programs, without those of clients.
+    /// The nodes that run real programs, without those of clients and of commands.
     pub(super) program_nodes: NodeSet,
+    /// The names of the commands of those programs.
+    pub(super) commands: Vec<&'static str>,
     /// The names of the processes of a node. Empty if a node runs only one.
     pub(super) parts: &'static [&'static str],
     /// The named points of the protocol at which a fault can begin.
@@ -109,6 +111,14 @@ impl<'s> ClusterInfo<'s> {
         {
             requested_kinds.push(NamedKind::ThreadRests);
         }
+        let commands = Vec::from_iter(system.commands().iter().map(|command| command.name));
+        // Commands are the load of a test, so only an exact list leaves them out.
+        if !commands.is_empty()
+            && !scenario.has_exact_kinds()
+            && !requested_kinds.contains(&NamedKind::Command)
+        {
+            requested_kinds.push(NamedKind::Command);
+        }
         let is_of_messages = |it: &&str| {
             *it != MessageFilter::OLD_REPLIES
                 && !service_faults.contains(it)
@@ -138,7 +148,11 @@ impl<'s> ClusterInfo<'s> {
             service_faults,
             requested_kinds,
             has_exact_kinds,
-            program_nodes: system.program_nodes().difference(clients),
+            program_nodes: system
+                .program_nodes()
+                .difference(clients)
+                .difference(NodeKind::services(&kinds)),
+            commands,
             has_old_replies: classes.contains(&MessageFilter::OLD_REPLIES),
             parts: Some(system.parts()).filter(|parts| parts.len() > 1).unwrap_or_default(),
             seams: seams_with(system.seams()).into_iter().filter(is_frequent).collect(),

@@ -8,6 +8,7 @@
 //! | `fault_generator` | the independent faults of one kind |
 //! | `kind_options` | how often the faults of one kind occur, how long they last, and how strong they are |
 //! | `episodes` | a few faults that belong together, and changes of members with the faults that aim at them |
+//! | `commands` | the times of the commands that users bring for real programs |
 //! | `failover` | the trial that measures the time which real servers need for an election |
 //! | `hung_disks` | disks that fail just before the calm phase |
 //! | `stopped_nodes`, `damage_budget` | limit faults and damage to those that the system claims to survive |
@@ -21,6 +22,7 @@
 
 mod chaos;
 mod cluster_info;
+mod commands;
 mod damage_budget;
 mod episodes;
 pub(crate) mod failover;

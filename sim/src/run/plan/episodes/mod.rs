@@ -222,6 +222,7 @@ mod tests {
             requested_kinds: Vec::new(),
             has_exact_kinds: false,
             program_nodes: NodeSet::EMPTY,
+            commands: Vec::new(),
             parts: &["main", "proxy"],
             seams: vec!["send", "reply"],
             tolerance: Tolerance::of(ChaosKind::ALL),

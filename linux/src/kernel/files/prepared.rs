@@ -1,0 +1,80 @@
+//! The files that a step of preparation has left. They count as durable before the first life.
+
+use super::Files;
+use interregnum_files::{FIRST_TIME, FileId, FirstFiles, Kind, Name};
+
+/// Each start of a node copies them.
+const MAX_MEBIBYTES: u64 = 1_024;
+
+/// Each folder comes before its content.
+#[derive(Debug, Default)]
+pub(crate) struct PreparedFiles(Vec<Entry>);
+
+#[derive(Debug)]
+struct Entry {
+    /// The index of its folder, or `None` for the root.
+    folder: Option<usize>,
+    name: Name,
+    kind: Kind,
+    mode: u32,
+    bytes: Vec<u8>,
+}
+
+impl Files {
+    /// Returns all folders, and the files that programs have created or written. An error continues the name of the node.
+    pub(crate) fn take_prepared(&mut self) -> Result<PreparedFiles, String> {
+        self.absorb_all_mappings();
+        self.empty_volatile_folders();
+        let mut entries = Vec::new();
+        let mut total_bytes = 0;
+        let mut unvisited = vec![(None, FileId::ROOT)];
+        while let Some((folder, id)) = unvisited.pop() {
+            for (name, file) in &self.store.inode(id).entries {
+                let inode = self.store.inode(*file);
+                let kind = inode.attributes.kind.clone();
+                if kind == Kind::Folder {
+                    unvisited.push((Some(entries.len()), *file));
+                } else if file.is_first_file() && inode.attributes.modified == FIRST_TIME {
+                    continue;
+                }
+                total_bytes += inode.content.length();
+                if total_bytes > MAX_MEBIBYTES << 20 {
+                    return Err(format!(
+                        "has more than {MAX_MEBIBYTES} MiB of files after its preparation, which is the limit"
+                    ));
+                }
+                let bytes = inode.content.read(0, usize::MAX);
+                entries.push(Entry {
+                    folder,
+                    name: name.clone(),
+                    kind,
+                    mode: inode.attributes.mode,
+                    bytes,
+                });
+            }
+        }
+        Ok(PreparedFiles(entries))
+    }
+}
+
+impl PreparedFiles {
+    /// An error continues the name of the node.
+    pub(super) fn add_to(&self, files: &mut FirstFiles) -> Result<(), String> {
+        let mut ids = Vec::new();
+        for Entry { folder, name, kind, mode, bytes } in &self.0 {
+            let folder = folder.map_or(FileId::ROOT, |index| ids[index]);
+            let Some(file) = files.add(folder, name, kind.clone(), *mode) else {
+                let name = String::from_utf8_lossy(name);
+                return Err(format!(
+                    "has `{name}` as a first file, but its preparation leaves another type of file there"
+                ));
+            };
+            files.set_mode(file, *mode);
+            if *kind == Kind::Regular {
+                files.fill(file, bytes);
+            }
+            ids.push(file);
+        }
+        Ok(())
+    }
+}

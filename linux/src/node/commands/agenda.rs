@@ -1,0 +1,191 @@
+//! The stages of a run with commands, and the commands that may run beside each other.
+
+use interregnum_core::{NodeId, NodeSet, Span};
+use interregnum_sim::check::Report;
+use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
+use interregnum_sim::scenario::CommandKind;
+use std::collections::{BTreeSet, VecDeque};
+
+/// The most copies of one command at a time.
+const MAX_COPIES: usize = 4;
+/// After the faults, the last commands wait at least this long, so that the cluster has a leader.
+const MIN_CALM_TIME: Span = Span::secs(3);
+/// They wait at most this long for servers to be ready.
+const MAX_RECOVERY_TIME: Span = Span::secs(60);
+
+/// A command on one node.
+type Task = (NodeId, &'static str);
+
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum Stage {
+    /// The programs are starting.
+    #[default]
+    Start,
+    First,
+    Faults,
+    /// The faults have ended at this time, and the drivers may finish.
+    Calm(Span),
+    Last,
+}
+
+#[derive(Default)]
+pub(in crate::node) struct Agenda {
+    stage: Stage,
+    tasks: Vec<Task>,
+    /// The longest time limit of a command.
+    time_limit: Span,
+    /// The commands of the stages `First` and `Last` that have not begun. They run one after another.
+    due: VecDeque<Task>,
+    running: Vec<Task>,
+    /// The time of the latest change of the stage, or of the latest start of a due command.
+    moved_at: Span,
+    pub(in crate::node) begun: BTreeSet<&'static str>,
+    pub(in crate::node) succeeded: BTreeSet<&'static str>,
+    /// A driver that has not ended by itself. `finally_` commands rely on complete work, so they do not run then.
+    unfinished_driver: Option<&'static str>,
+    /// The time without faults for which a command has asked.
+    pub(in crate::node) fault_break: Option<Span>,
+}
+
+impl Agenda {
+    pub(in crate::node) fn add(&mut self, node: NodeId, commands: &super::Commands) {
+        for name in &commands.names {
+            self.tasks.push((node, name));
+            self.time_limit = self.time_limit.max(commands.time_limit);
+        }
+    }
+
+    fn tasks_of(&self, kind: CommandKind) -> impl Iterator<Item = Task> {
+        self.tasks.iter().copied().filter(move |(_, name)| CommandKind::of(name) == kind)
+    }
+
+    /// Call this while all programs are ready. Returns true if the faults can begin.
+    pub(in crate::node) fn follow_start(&mut self, seed: u64) -> bool {
+        if self.stage == Stage::Start {
+            self.stage = Stage::First;
+            let candidates = Vec::from_iter(self.tasks_of(CommandKind::First));
+            self.due.extend(SeededRng::new(seed, RandomSource::Plan).choose(&candidates));
+        }
+        if self.is_idle() {
+            self.stage = Stage::Faults;
+        }
+        self.stage == Stage::Faults
+    }
+
+    pub(in crate::node) fn on_calm(&mut self, healed: NodeSet, now: Span) {
+        self.stage = Stage::Calm(now);
+        self.moved_at = now;
+        self.tasks.retain(|(node, _)| healed.contains(*node));
+        for (node, name) in self.running.clone() {
+            if !healed.contains(node) {
+                self.on_end((node, name), false);
+            }
+        }
+    }
+
+    /// Begins the last stage once the drivers have ended and the servers have recovered.
+    pub(in crate::node) fn follow_calm(&mut self, has_recovered: bool, now: Span) {
+        let Stage::Calm(since) = self.stage else { return };
+        let wait = if has_recovered { MIN_CALM_TIME } else { MAX_RECOVERY_TIME };
+        if !self.running.is_empty() || now < since + wait {
+            return;
+        }
+        self.stage = Stage::Last;
+        self.moved_at = now;
+        let is_driver = |name: &str| CommandKind::of(name).is_driver();
+        let has_drivers = self.tasks.iter().any(|(_, name)| is_driver(name));
+        if has_drivers && !self.begun.iter().any(|name| is_driver(name)) {
+            return;
+        }
+        let mut due = VecDeque::from_iter(self.tasks_of(CommandKind::Anytime));
+        due.retain(|(_, name)| !self.succeeded.contains(name));
+        due.extend(self.tasks_of(CommandKind::Eventually));
+        if self.unfinished_driver.is_none() {
+            due.extend(self.tasks_of(CommandKind::Finally));
+        }
+        self.due = due;
+    }
+
+    /// Returns the time from which the limit of a command counts, if it does yet.
+    pub(super) fn start_of_limit(&self) -> Option<Span> {
+        (self.stage != Stage::Faults).then_some(self.moved_at)
+    }
+
+    /// Returns true if no fault can have hit the commands that run now.
+    pub(super) const fn is_without_faults(&self) -> bool {
+        matches!(self.stage, Stage::First | Stage::Last)
+    }
+
+    pub(super) fn takes_requests(&self) -> bool {
+        self.stage == Stage::Faults
+    }
+
+    pub(super) fn take_due(&mut self, node: NodeId, now: Span) -> Option<&'static str> {
+        let is_free = self.running.is_empty();
+        let (_, name) = self.due.pop_front_if(|(owner, _)| is_free && *owner == node)?;
+        self.moved_at = now;
+        Some(name)
+    }
+
+    pub(super) fn may_begin(&self, name: &str) -> bool {
+        use CommandKind::{ParallelDriver, SerialDriver, SingletonDriver};
+        let mut kinds = self.running.iter().map(|(_, other)| CommandKind::of(other));
+        let is_blocked = match CommandKind::of(name) {
+            ParallelDriver => kinds.any(|kind| matches!(kind, SerialDriver | SingletonDriver)),
+            SerialDriver | SingletonDriver => kinds.any(CommandKind::is_driver),
+            _ => false,
+        };
+        !is_blocked && self.running.iter().filter(|(_, other)| *other == name).count() < MAX_COPIES
+    }
+
+    pub(super) fn on_begin(&mut self, task: Task) {
+        self.running.push(task);
+        self.begun.insert(task.1);
+    }
+
+    pub(super) fn on_end(&mut self, task: Task, has_succeeded: bool) {
+        let Some(index) = self.running.iter().position(|other| *other == task) else { return };
+        let (_, name) = self.running.remove(index);
+        if has_succeeded {
+            self.succeeded.insert(name);
+        } else if CommandKind::of(name).is_driver() {
+            self.unfinished_driver.get_or_insert(name);
+        }
+    }
+
+    fn is_idle(&self) -> bool {
+        self.due.is_empty() && self.running.is_empty()
+    }
+
+    pub(in crate::node) fn is_over(&self) -> bool {
+        self.tasks.is_empty() || (self.stage == Stage::Last && self.is_idle())
+    }
+
+    /// A node that stays down never takes its due command, so this ends after the longest wait of a stage.
+    pub(in crate::node) fn needs_overtime(&self, now: Span) -> bool {
+        !self.is_over() && now <= self.moved_at + MAX_RECOVERY_TIME + self.time_limit
+    }
+
+    pub(in crate::node) fn finish(&self, report: &mut Report) {
+        use CommandKind::{Anytime, Eventually, Finally};
+        if let Some(driver) = self.unfinished_driver {
+            let has_successor = self.tasks_of(Eventually).next().is_some();
+            if self.tasks_of(Finally).next().is_some() {
+                return report.untested(format!(
+                    "no `finally_` command ran, because `{driver}` did not end by itself"
+                ));
+            } else if has_successor || self.succeeded.contains(driver) {
+                report.note(format!("a start of `{driver}` did not end by itself"));
+            } else {
+                report.untested(format!("`{driver}` never ended by itself"));
+            }
+        }
+        for (_, name) in
+            [Anytime, Eventually, Finally].into_iter().flat_map(|kind| self.tasks_of(kind))
+        {
+            if !self.succeeded.contains(name) {
+                report.untested(format!("the command `{name}` never ran to its end"));
+            }
+        }
+    }
+}

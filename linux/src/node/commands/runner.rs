@@ -1,0 +1,156 @@
+//! Starts and ends the commands in one life of a node.
+
+use crate::kernel::files::HISTORY_PATH;
+use crate::kernel::{Ending, JobId};
+use crate::node::facts::{Action, report};
+use crate::node::last_lines::LastLines;
+use crate::node::lines::{Line, OpenLine};
+use crate::node::machine::Process;
+use crate::node::run::with_run;
+use interregnum_core::Context;
+use interregnum_sim::run::stored_text::Statement;
+use interregnum_sim::scenario::CommandKind;
+use std::collections::BTreeMap;
+
+const HISTORY_VARIABLE: &str = "INTERREGNUM_HISTORY";
+
+#[derive(Default)]
+pub(in crate::node) struct Runner {
+    /// The commands that faults have started, and that wait for others to end. Each is there at most once.
+    waiting: Vec<&'static str>,
+    running: BTreeMap<JobId, Running>,
+}
+
+struct Running {
+    name: &'static str,
+    open_line: OpenLine,
+    last_lines: LastLines,
+}
+
+impl Runner {
+    pub(in crate::node) fn request(&mut self, name: &'static str) {
+        if !self.waiting.contains(&name) {
+            self.waiting.push(name);
+        }
+    }
+}
+
+impl Process {
+    /// Starts the commands whose turn has come, and kills those that are over their limit. An error continues the name of the node.
+    pub(in crate::node) fn follow_agenda(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+    ) -> Result<(), String> {
+        if self.version.program.commands.names.is_empty() {
+            return Ok(());
+        }
+        let node = self.node();
+        let now = self.kernel.elapsed;
+        let limit = self.version.program.commands.time_limit;
+        if with_run(|run| run.agenda.start_of_limit()).is_some_and(|start| now >= start + limit) {
+            for job in Vec::from_iter(self.runner.running.keys().copied()) {
+                let is_failure = with_run(|run| run.agenda.is_without_faults());
+                let what =
+                    format!("does not end within {limit}; if it needs longer, raise `ends_within`");
+                self.end_command(job, Some(&what), is_failure, cx);
+                self.kernel.kill_all_of(Some(job));
+            }
+        }
+        if let Some(name) = with_run(|run| run.agenda.take_due(node, now)) {
+            self.start_command(name, cx)?;
+        }
+        // A driver does not overtake another one, or parallel drivers could keep a serial one waiting for ever.
+        let mut has_waiting_driver = false;
+        for name in std::mem::take(&mut self.runner.waiting) {
+            let is_driver = CommandKind::of(name).is_driver();
+            if !with_run(|run| run.agenda.takes_requests()) {
+                break;
+            }
+            if with_run(|run| run.agenda.may_begin(name)) && !(is_driver && has_waiting_driver) {
+                self.start_command(name, cx)?;
+            } else {
+                has_waiting_driver |= is_driver;
+                self.runner.waiting.push(name);
+            }
+        }
+        Ok(())
+    }
+
+    fn start_command(
+        &mut self,
+        name: &'static str,
+        cx: &mut Context<'_, Self>,
+    ) -> Result<(), String> {
+        let path = format!("{}/{name}", self.version.program.commands.folder);
+        self.kernel.history =
+            with_run(|run| run.history.to_json()).unwrap_or_else(|| "[]\n".to_owned());
+        let job = self.kernel.start_job(&path, &[format!("{HISTORY_VARIABLE}={HISTORY_PATH}")])?;
+        let running =
+            Running { name, open_line: OpenLine::default(), last_lines: LastLines::default() };
+        self.runner.running.insert(job, running);
+        with_run(|run| run.agenda.on_begin((self.node(), name)));
+        report(Action::Notable(format!("starts the command `{name}`")), cx);
+        Ok(())
+    }
+
+    /// Ignores the output of a child that has outlived its command.
+    pub(in crate::node) fn on_output_of_command(
+        &mut self,
+        job: JobId,
+        bytes: &[u8],
+        cx: &mut Context<'_, Self>,
+    ) {
+        let Some(running) = self.runner.running.get_mut(&job) else { return };
+        for text in running.open_line.append(bytes) {
+            let line = Line::new(self.node(), cx.life(), self.kernel.elapsed, &text);
+            let Some(running) = self.runner.running.get_mut(&job) else { return };
+            running.last_lines.add(line.clone());
+            let name = running.name;
+            self.report_line(line.of_command(name), cx);
+        }
+    }
+
+    pub(in crate::node) fn on_end_of_command(
+        &mut self,
+        job: JobId,
+        ending: Ending,
+        cx: &mut Context<'_, Self>,
+    ) {
+        let what = (ending != Ending::Exited(0)).then(|| ending.to_string());
+        self.end_command(job, what.as_deref(), true, cx);
+    }
+
+    /// `mishap` continues the name of a command that has not succeeded.
+    fn end_command(
+        &mut self,
+        job: JobId,
+        mishap: Option<&str>,
+        is_failure: bool,
+        cx: &mut Context<'_, Self>,
+    ) {
+        if self.runner.running.get(&job).is_some_and(|it| !it.open_line.bytes().is_empty()) {
+            self.on_output_of_command(job, b"\n", cx);
+        }
+        let Some(Running { name, last_lines, .. }) = self.runner.running.remove(&job) else {
+            return;
+        };
+        let node = self.node();
+        with_run(|run| run.agenda.on_end((node, name), mishap.is_none()));
+        let what = format!("sees that the command `{name}` {}", mishap.unwrap_or("succeeds"));
+        report(Action::Notable(what), cx);
+        let describe = |mishap| {
+            let sentence = format!("on {node}, the command {mishap}");
+            Statement::Check(&sentence).with_last_lines(&last_lines.quoted())
+        };
+        if mishap.is_none() || is_failure {
+            report(Action::EndedCommand { name, failure: mishap.map(describe) }, cx);
+        }
+    }
+
+    /// Call this when the life ends.
+    pub(in crate::node) fn abandon_commands(&self) {
+        for running in self.runner.running.values() {
+            with_run(|run| run.agenda.on_end((self.node(), running.name), false));
+        }
+    }
+}

@@ -1,0 +1,193 @@
+//! The checks that need only the printed lines: a role has one holder, and some lines never appear.
+
+use super::facts::{Action, Fact, MAX_SHOWN_CHARS};
+use super::lines::escaped;
+use super::program::{Program, Role, compile};
+use super::run::{with_history, with_run};
+use super::simulation::RunsPrograms;
+use interregnum_core::{NodeId, ProcessId, Span};
+use interregnum_sim::check::{Check, Property, PropertyCounts, PropertyKind, Report, View};
+use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use std::collections::BTreeMap;
+
+pub(super) static NEVER_PRINTS: Property = Property::invariant(
+    "never prints",
+    "no forbidden line is printed",
+    "no line of a program matches one of its patterns in `never_prints`",
+);
+
+/// # Checks of lines
+impl Program {
+    /// Fails a run if this regular expression is found in a line of the program.
+    #[track_caller]
+    pub fn never_prints(mut self, pattern: &str) -> Self {
+        self.forbidden_lines.push(compile(pattern));
+        self
+    }
+
+    /// Requires that no two nodes ever take a [role](Self::role) with the same text in the first group of `begins`, such as
+    /// a term. Without a group, requires that no two nodes have the role at once. A node that a pause or a rest has held up
+    /// does not count until it has run for as long again, because it cannot print earlier.
+    ///
+    /// # Panics
+    /// If the program has no such role yet.
+    #[track_caller]
+    pub fn unique_role(mut self, name: &str) -> Self {
+        self.role_mut(name).is_unique = true;
+        self
+    }
+
+    /// Requires that a node has a [role](Self::role) within this time after the faults.
+    ///
+    /// # Panics
+    /// If the program has no such role yet.
+    #[track_caller]
+    pub fn required_role(mut self, name: &str, within: Span) -> Self {
+        self.role_mut(name).required_within = Some(within);
+        self
+    }
+
+    #[track_caller]
+    fn role_mut(&mut self, name: &str) -> &mut Role {
+        match self.roles.iter_mut().find(|role| role.name == name) {
+            Some(role) => role,
+            None => panic!("the program has no role `{name}`; call `role` first"),
+        }
+    }
+}
+
+pub(super) struct ForbiddenLines(PropertyCounts);
+
+impl ForbiddenLines {
+    pub(super) fn new() -> Self {
+        Self(PropertyCounts::new(&NEVER_PRINTS))
+    }
+}
+
+impl<M: RunsPrograms> Check<M> for ForbiddenLines {
+    fn interest(&self) -> EventKinds {
+        EventKinds::of(&[EventKind::Fact])
+    }
+
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
+        let Event::Fact { process: ProcessId { node, .. }, fact } = *event else { return };
+        let Some(Fact(Action::Printed(line))) = M::as_fact(fact) else { return };
+        let version = with_history(node, |history| history.version.clone());
+        let patterns = &version.program.forbidden_lines;
+        if patterns.is_empty() || line.is_of_command {
+            return;
+        }
+        self.0.exercised(view.now());
+        with_run(|run| run.has_own_check = true);
+        if let Some(pattern) = patterns.iter().find(|pattern| pattern.is_match(line.text())) {
+            let text = escaped(line.text(), MAX_SHOWN_CHARS);
+            let failure =
+                self.0.violation(format!("{node} prints a line with `{pattern}`; it is `{text}`"));
+            report.fail(failure.because(view.now(), node, "this line is forbidden"));
+        }
+    }
+
+    fn tallies(&self) -> Vec<PropertyCounts> {
+        vec![self.0.clone()]
+    }
+}
+
+pub(super) struct UniqueRole {
+    role: &'static str,
+    counts: PropertyCounts,
+    /// The first node that has taken the role in each term, and the time of that.
+    terms: BTreeMap<String, (NodeId, TrueTime)>,
+    /// The nodes that have the role without a term, each with the time at which it began.
+    holders: BTreeMap<NodeId, TrueTime>,
+}
+
+impl UniqueRole {
+    pub(super) fn property(role: &str) -> &'static Property {
+        let formula = "no two nodes take the role with the same captured text; without a capture, no two running nodes have it at once";
+        Property::interned(
+            PropertyKind::Invariant,
+            &format!("unique: {role}"),
+            "one node has the role",
+            formula,
+        )
+    }
+
+    pub(super) fn new(role: &'static str) -> Self {
+        let counts = PropertyCounts::new(Self::property(role));
+        Self { role, counts, terms: BTreeMap::new(), holders: BTreeMap::new() }
+    }
+
+    fn fail(&mut self, [first, second]: [(NodeId, TrueTime); 2], when: &str, report: &mut Report) {
+        let role = self.role;
+        let failure = self
+            .counts
+            .violation(format!("{} and {} both have the role `{role}` {when}", first.0, second.0));
+        let failure = failure.because(first.1, first.0, "it takes the role");
+        report.fail(failure.because(second.1, second.0, "it takes the role, too"));
+    }
+
+    fn judge_holders(&mut self, now: TrueTime, report: &mut Report) {
+        let mut running = Vec::from_iter(self.holders.iter().map(|(node, since)| (*node, *since)));
+        running.retain(|(node, _)| !with_history(*node, |it| it.is_held_up(Span::nanos(now.0))));
+        running.sort_by_key(|(_, since)| *since);
+        if let [first, second, ..] = running[..] {
+            self.fail([first, second], "at once", report);
+        }
+    }
+}
+
+impl<M: RunsPrograms> Check<M> for UniqueRole {
+    fn interest(&self) -> EventKinds {
+        EventKinds::of(&[EventKind::Fact, EventKind::Crashed, EventKind::Halted])
+    }
+
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
+        let Some(ProcessId { node, .. }) = event.process() else { return };
+        let Event::Fact { fact, .. } = *event else {
+            self.holders.remove(&node);
+            return;
+        };
+        let now = view.now();
+        match M::as_fact(fact) {
+            Some(Fact(Action::TookTerm { role, term })) if *role == self.role => {
+                let first = *self.terms.entry(term.clone()).or_insert((node, now));
+                self.holders.remove(&node);
+                if first.0 != node {
+                    let when = format!("with `{}`", escaped(term, MAX_SHOWN_CHARS));
+                    self.fail([first, (node, now)], &when, report);
+                }
+            }
+            Some(Fact(Action::ChangedRole { name, has_role })) if *name == self.role => {
+                if *has_role {
+                    self.counts.exercised(now);
+                    with_run(|run| run.has_own_check = true);
+                    self.holders.insert(node, now);
+                } else {
+                    self.holders.remove(&node);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn watches_steps(&self) -> bool {
+        true
+    }
+
+    fn after_step(&mut self, _: ProcessId, view: View<'_, M>, report: &mut Report) {
+        if self.holders.len() > 1 {
+            self.judge_holders(view.now(), report);
+        }
+    }
+
+    fn finish(&mut self, _: View<'_, M>, report: &mut Report) {
+        if self.counts.exercised == 0 {
+            report.untested(format!("no line matched `begins` of the role `{}`", self.role));
+        }
+    }
+
+    fn tallies(&self) -> Vec<PropertyCounts> {
+        vec![self.counts.clone()]
+    }
+}

@@ -1,0 +1,166 @@
+//! Turns a server in the file of `--programs` into a [`Program`].
+
+use super::file::{ProgramFields, Server, Variant};
+use super::programs::ProgramReader;
+use crate::Hosts;
+use crate::node::program::{Program, ReadySign, Role};
+use interregnum_core::Span;
+use interregnum_files::Level;
+use interregnum_sim::scenario::path_step;
+use regex_lite::Regex;
+
+/// The time that a server gets for its first start, if no sign tells when it is ready. Computing takes no simulated time.
+const ASSUMED_START_TIME: Span = Span::secs(3);
+
+impl ProgramReader<'_> {
+    pub(super) fn server(&mut self, path: &str, server: &Server, hosts: &Hosts) -> Program {
+        let mut program = self.version(path, server, server.program_fields(), hosts);
+        if !self.mistakes.is_empty() {
+            // The variants would repeat them.
+            return program;
+        }
+        if let Some(upgrade) = &server.upgrade {
+            let upgraded = self.variant(&format!("{path}.upgrade"), server, upgrade, hosts);
+            program = program.upgraded_in_life(2, upgraded);
+        }
+        for (name, bug) in &server.planted_bugs {
+            let path = format!("{path}.planted_bugs{}", path_step(name));
+            self.check_name(&path, name, false);
+            program =
+                program.planted_bug(name.clone().leak(), self.variant(&path, server, bug, hosts));
+        }
+        program
+    }
+
+    fn variant(
+        &mut self,
+        path: &str,
+        server: &Server,
+        variant: &Variant,
+        hosts: &Hosts,
+    ) -> Program {
+        let fields = server.program_fields();
+        let command = variant.command.as_ref().unwrap_or(fields.command);
+        let mut env = fields.env.clone();
+        env.extend(variant.env.clone());
+        let mut files = fields.files.clone();
+        files.extend(variant.files.clone());
+        self.version(
+            path,
+            server,
+            ProgramFields { command, env: &env, files: &files, ..fields },
+            hosts,
+        )
+    }
+
+    fn version(
+        &mut self,
+        path: &str,
+        server: &Server,
+        fields: ProgramFields<'_>,
+        hosts: &Hosts,
+    ) -> Program {
+        let mut program = self.program(path, fields, hosts);
+        self.locate_binary(path, &mut program);
+        program.is_restarted = server.restarted;
+        program.has_faults_at_start = server.faults_at_start;
+        program.level = if server.posix_files { Level::Posix } else { Level::Linux };
+        program.awaited.clone_from(&server.waits_for);
+        program.start_delay = server.starts_after.map(|time| time.0);
+        program.removing_command.clone_from(&server.leaves_with);
+        self.add_readiness(path, server, &mut program);
+        self.add_roles(path, server, hosts, &mut program);
+        for (index, pattern) in server.never_prints.iter().enumerate() {
+            program
+                .forbidden_lines
+                .extend(self.regex(&format!("{path}.never_prints[{index}]"), pattern));
+        }
+        for (index, name) in server.host_names.iter().enumerate() {
+            program.host_names.push(self.template(
+                &format!("{path}.host_names[{index}]"),
+                name,
+                hosts,
+            ));
+        }
+        for (index, word) in server.prepare.iter().enumerate() {
+            program.preparation.push(self.template(
+                &format!("{path}.prepare[{index}]"),
+                word,
+                hosts,
+            ));
+        }
+        self.mount_here_for(server.prepare.iter(), &mut program);
+        if let Some(commands) = &server.commands {
+            self.add_commands(
+                &format!("{path}.commands"),
+                &commands.folder,
+                commands.ends_within,
+                &mut program,
+            );
+        }
+        program
+    }
+
+    fn add_readiness(&mut self, path: &str, server: &Server, program: &mut Program) {
+        let fields = [
+            ("ready_when_prints", server.ready_when_prints.is_some()),
+            ("ready_when_listens", server.ready_when_listens.is_some()),
+            ("ready_when_setup_completes", server.ready_when_setup_completes),
+            ("ready_after", server.ready_after.is_some()),
+        ];
+        let given = Vec::from_iter(
+            fields.into_iter().filter(|(_, is_given)| *is_given).map(|(name, _)| name),
+        );
+        if let [first, second, ..] = given[..] {
+            self.report(
+                &format!("{path}.{second}"),
+                format!("this server already has `{first}`; keep only one of them"),
+            );
+        }
+        program.assumed_start_time = server.ready_after.map_or(ASSUMED_START_TIME, |time| time.0);
+        if let Some(pattern) = &server.ready_when_prints {
+            program.ready =
+                self.regex(&format!("{path}.ready_when_prints"), pattern).map(ReadySign::Line);
+        } else if let Some(port) = server.ready_when_listens {
+            program.ready = Some(ReadySign::Port(port));
+        } else if server.ready_when_setup_completes {
+            program.ready = Some(ReadySign::SetupComplete);
+        } else if server.ready_within.is_some() {
+            self.report(
+                &format!("{path}.ready_within"),
+                "this is a limit for `ready_when_prints`, which the server lacks; did you mean `ready_after`?",
+            );
+        }
+        if let Some(time) = server.ready_within {
+            program.max_start_time = time.0;
+        }
+    }
+
+    fn add_roles(&mut self, path: &str, server: &Server, hosts: &Hosts, program: &mut Program) {
+        for (name, lines) in &server.roles {
+            let path = format!("{path}.roles{}", path_step(name));
+            self.check_name(&path, name, hosts.kinds.iter().any(|(kind, _)| kind == name));
+            let begins = self.regex(&format!("{path}.begins"), &lines.begins);
+            let ends = self.regex(&format!("{path}.ends"), &lines.ends);
+            if let (Some(begins), Some(ends)) = (begins, ends) {
+                let name = name.clone().leak();
+                let required_within = lines.required_within.map(|time| time.0);
+                program.roles.push(Role {
+                    name,
+                    begins,
+                    ends,
+                    is_unique: lines.unique,
+                    required_within,
+                });
+            }
+        }
+    }
+
+    fn regex(&mut self, path: &str, pattern: &str) -> Option<Regex> {
+        let compiled = Regex::new(pattern);
+        if let Err(reason) = &compiled {
+            self.report(path, format!("this is no regular expression: {reason}"));
+        }
+        compiled.ok()
+    }
+}
