@@ -14,6 +14,12 @@ pub enum Activity {
     Wakes,
     /// The following activities are those of the task or thread with this number.
     Switches(u64),
+    /// Like [`Self::Switches`], for a thread of a real program.
+    RunsThread(u64),
+    /// It takes a role, or gives it up.
+    ChangesRole { name: &'static str, has_role: bool },
+    /// A thread rests for this time. The words continue the name of the program.
+    Rests { length: Span, words: String },
     /// It begins to connect.
     Connects(Link),
     /// It accepts a connection.

@@ -367,6 +367,12 @@ pub(crate) struct ReplayArgs {
     /// Print the state of a process each time it changes.
     #[arg(long)]
     pub(crate) state: bool,
+    /// Write core files of the processes of a real program at a simulated time, as in db-0@3.5s. A crash always leaves one.
+    #[arg(long, value_name = "NODE@TIME", hide = !cfg!(feature = "programs"))]
+    pub(crate) core: Option<String>,
+    /// Write the logs, files and core files of real programs, and the history of their workload, into this folder.
+    #[arg(long, value_name = "DIR", hide = !cfg!(feature = "programs"))]
+    pub(crate) out: Option<PathBuf>,
 }
 
 #[derive(Debug, ClapArgs)]

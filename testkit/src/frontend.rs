@@ -92,6 +92,11 @@ pub trait Frontend<M: Machine>: Sized + 'static {
         Vec::new()
     }
 
+    /// Returns the result of [`System::may_spare_clients`].
+    fn may_spare_clients(setup: &Setup<'_, Simulation<M, Self>>) -> bool {
+        false
+    }
+
     /// Returns the time after the faults that [`Self::checks`] need at most.
     fn calm_bound(setup: &Setup<'_, Simulation<M, Self>>) -> Span {
         Span::ZERO

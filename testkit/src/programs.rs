@@ -14,7 +14,7 @@ use std::sync::Arc;
 /// These times suit servers whose timeouts are about a second.
 const CHAOS_TIME: Span = Span::secs(20);
 pub(crate) const CLIENT_TIMEOUT: Span = Span::secs(3);
-/// The most runs of a reduction with real programs. Each of them takes seconds.
+/// The most runs of a reduction with real programs, if each has 100,000 system calls. Shorter runs count for less.
 pub const MAX_REDUCTION_RUNS: u32 = 90;
 /// The probe of a program with a planted bug that ends so soon that it may never have worked.
 #[doc(hidden)]

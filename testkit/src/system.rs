@@ -58,6 +58,10 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
         self.nodes_with_programs(setup.scenario.cluster.nodes)
     }
 
+    fn may_spare_clients(&self, setup: &Setup<'_, Self>) -> bool {
+        F::may_spare_clients(setup)
+    }
+
     fn commands(&self, setup: &Setup<'_, Self>) -> Vec<NodeCommand> {
         self.commands_of(setup.scenario.cluster.nodes)
     }

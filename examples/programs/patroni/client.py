@@ -63,7 +63,7 @@ def main() -> None:
         message = json.loads(line)
         request = message["body"]
         if request["type"] == "init":
-            client = Client(request["servers"]["db"])
+            client = Client(request["servers"]["east"] + request["servers"]["west"])
             reply: Body = {"type": "init_ok"}
         else:
             reply = client.answer(request)

@@ -1,7 +1,6 @@
 #!/bin/sh
 # Creates the database of the first node. Patroni copies it to the other one.
 set -e
-[ "$1" = 0 ] || exit 0
 bin=/usr/lib/postgresql/15/bin
 $bin/initdb --data-checksums --wal-segsize 1 --no-sync /data/pg
 echo 'create table elements (element bigint)' | $bin/postgres --single -D /data/pg postgres

@@ -1,15 +1,14 @@
 """A client of Redis with sentinels for the workloads lock and set.
 
-It reads a request from each line of its input, and prints the reply.
+It reads a request from each line of its input, and prints the reply. It speaks the protocol
+of Redis itself, because the start of a library would take much of the time of each run.
 """
 
 import json
-import secrets
+import os
+import socket
 import sys
 from typing import Any
-
-from redis import Redis, RedisError
-from redis.sentinel import MasterNotFoundError, Sentinel
 
 Body = dict[str, Any]
 
@@ -33,42 +32,80 @@ def error(code: int, text: str) -> Body:
     return {"type": "error", "code": code, "text": text}
 
 
+class Connection:
+    """Each method raises an OSError if the server fails or refuses."""
+
+    def __init__(self, host: str, port: int = 6379) -> None:
+        self.stream = socket.create_connection((host, port), TIMEOUT_SECONDS).makefile("rw")
+
+    def call(self, *words: object) -> Any:
+        parts = [f"${len(str(word))}\r\n{word}\r\n" for word in words]
+        self.stream.write(f"*{len(words)}\r\n" + "".join(parts))
+        self.stream.flush()
+        return self.read()
+
+    def read(self) -> Any:
+        # The stream turns each "\r\n" into "\n". No value that this client reads has one.
+        line = self.stream.readline()
+        if not line.endswith("\n") or line.startswith("-"):
+            raise OSError(line.strip() or "the connection has ended")
+        kind, rest = line[0], line[1:-1]
+        if kind in "$*" and rest == "-1":
+            return None
+        if kind == "$":
+            value = self.stream.read(int(rest) + 1)
+            if not value.endswith("\n"):
+                raise OSError("the connection has ended")
+            return value[:-1]
+        if kind == "*":
+            return [self.read() for _ in range(int(rest))]
+        return rest
+
+
 class Client:
     def __init__(self, servers: dict[str, list[str]]) -> None:
-        addresses = [(host, 26379) for host in servers["sentinel"]]
-        sentinels = Sentinel(addresses, socket_timeout=TIMEOUT_SECONDS)
-        # After an error, the library asks the sentinels for the primary again.
-        self.redis = sentinels.master_for("main")
-        self.databases = {
-            host: Redis(host, socket_timeout=TIMEOUT_SECONDS) for host in servers["db"]
-        }
+        self.servers = servers
+        self.primary: Connection | None = None
         self.owner = ""
+
+    def find_primary(self) -> Connection | None:
+        for host in self.servers["sentinel"]:
+            try:
+                sentinel = Connection(host, 26379)
+                address, _ = sentinel.call("sentinel", "get-master-addr-by-name", "main")
+                return Connection(address)
+            except OSError:
+                continue
+        return None
 
     def answer(self, request: Body) -> Body:
         try:
-            return self.perform(request)
-        except MasterNotFoundError:
-            return error(REFUSED, "no sentinel knows a primary")
-        except RedisError as failure:
+            # After the faults, reads ask for each server in turn.
+            if request.get("server") in self.servers["db"]:
+                return self.perform(request, Connection(request["server"]))
+            self.primary = self.primary or self.find_primary()
+            if self.primary is None:
+                return error(REFUSED, "no sentinel knows a primary that answers")
+            return self.perform(request, self.primary)
+        except OSError as failure:
+            self.primary = None
             return error(UNKNOWN_OUTCOME, str(failure))
 
-    def perform(self, request: Body) -> Body:
+    def perform(self, request: Body, redis: Connection) -> Body:
         match request:
             case {"type": "acquire", "lease_ms": lease_ms}:
-                self.owner = secrets.token_hex(8)
-                if self.redis.set("lock", self.owner, nx=True, px=lease_ms + MARGIN_MS):
+                self.owner = os.urandom(8).hex()
+                if redis.call("set", "lock", self.owner, "nx", "px", lease_ms + MARGIN_MS):
                     return {"type": "acquire_ok"}
                 return error(REFUSED, "the lock is taken")
             case {"type": "release"}:
-                self.redis.eval(DELETE_IF_OWN, 1, "lock", self.owner)
+                redis.call("eval", DELETE_IF_OWN, 1, "lock", self.owner)
                 return {"type": "release_ok"}
             case {"type": "add", "element": element}:
-                self.redis.sadd("set", element)
+                redis.call("sadd", "set", element)
                 return {"type": "add_ok"}
             case {"type": "read"}:
-                # After the faults, reads ask for each server in turn.
-                redis = self.databases.get(request.get("server", ""), self.redis)
-                elements = sorted(int(member) for member in redis.smembers("set"))
+                elements = sorted(int(member) for member in redis.call("smembers", "set"))
                 return {"type": "read_ok", "value": elements}
         raise ValueError(f"this client does not know the request {request}")
 

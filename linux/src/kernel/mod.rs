@@ -35,6 +35,7 @@ use shared_memory::Segments;
 use shortfalls::Shortfalls;
 use std::collections::BTreeMap;
 use std::fmt;
+use std::path::PathBuf;
 use std::rc::Rc;
 pub(crate) use tasks::JobId;
 use tasks::{Futexes, Pid, Process, Thread, Tid};
@@ -70,6 +71,8 @@ pub(crate) struct Launch {
     pub(crate) lists_calls: bool,
     /// True if the outputs must say which thread has made them. It changes nothing else.
     pub(crate) follows_threads: bool,
+    /// The real folder for core files, if they are wanted.
+    pub(crate) core_folder: Option<PathBuf>,
 }
 
 /// The effects of the programs, in their order. A crash may fall between any two.
@@ -122,6 +125,17 @@ pub(crate) enum Ending {
     Killed(c_int),
 }
 
+impl Ending {
+    /// Returns the signal if the fault of an instruction or `abort` has ended the process.
+    const fn crash_signal(self) -> Option<c_int> {
+        use libc::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV};
+        match self {
+            Self::Killed(signal @ (SIGSEGV | SIGBUS | SIGILL | SIGFPE | SIGABRT)) => Some(signal),
+            _ => None,
+        }
+    }
+}
+
 /// The text continues the name of the program.
 impl fmt::Display for Ending {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -151,8 +165,10 @@ pub(crate) struct Kernel {
     pub(crate) shortfalls: Shortfalls,
     /// The text of [`files::HISTORY_PATH`].
     pub(crate) history: String,
-    /// The sum of the rests that have begun since this was last reset.
+    /// The sum of the rests, and the numbers of calls and of crashed processes. The machine resets them after each step.
     pub(crate) rested: Span,
+    pub(crate) call_count: u64,
+    pub(crate) crash_count: u64,
     /// The true time of the present step.
     pub(crate) elapsed: Span,
     launch: Launch,
@@ -220,6 +236,8 @@ impl Kernel {
             polling_loops: PollingLoop::recall(),
             history: String::new(),
             rested: Span::ZERO,
+            call_count: 0,
+            crash_count: 0,
             elapsed: Span::ZERO,
             time,
             rng,

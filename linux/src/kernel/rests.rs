@@ -229,7 +229,7 @@ impl Kernel {
         if let Some(frame) = frames_of_user(&binaries.stack_of(&thread.tracee)).first() {
             words += &format!(" in {frame}");
         }
-        self.outputs.push(Output::Activity(Activity::Undergoes(words)));
+        self.outputs.push(Output::Activity(Activity::Rests { length, words }));
         self.rests = Some(rests);
     }
 }

@@ -91,7 +91,7 @@ impl Kernel {
             let Some(thread) = self.scheduler.choose(&mut self.rng) else { return };
             if self.launch.follows_threads && previous != Some(thread) {
                 let number = thread.0.unsigned_abs().into();
-                self.outputs.push(Output::Activity(Activity::Switches(number)));
+                self.outputs.push(Output::Activity(Activity::RunsThread(number)));
             }
             let process = self.thread(thread).process;
             self.thread_mut(thread).is_runnable = false;
@@ -200,6 +200,7 @@ impl Kernel {
     fn begin_call(&mut self, id: Tid, number: usize, arguments: [usize; 6]) {
         let began_at = self.now();
         self.shortfalls.count_call();
+        self.call_count += 1;
         let thread = self.thread_mut(id);
         thread.passes = 0;
         // A program that tries a call from a later Linux can do without it.

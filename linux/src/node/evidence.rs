@@ -2,7 +2,8 @@
 
 use super::lines::{escaped, timestamp};
 use crate::kernel::files::Files;
-use interregnum_core::Span;
+use interregnum_core::{NodeId, Span};
+use interregnum_sim::campaign::recording::CORES_FOLDER;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::fs::{self, File};
@@ -26,6 +27,8 @@ pub(super) struct Evidence {
     lists: BTreeMap<PathBuf, BufWriter<File>>,
     /// For each host, the folders with its files after its latest power failures.
     after_power_failures: BTreeMap<String, Vec<PathBuf>>,
+    /// The node and the time of the core files that are still to be written.
+    pub(super) wanted_cores: Option<(NodeId, Span)>,
     /// True after the first error, which is the only one that is shown.
     has_failed: bool,
 }
@@ -37,6 +40,7 @@ impl Evidence {
             is_run_over: false,
             lists: BTreeMap::new(),
             after_power_failures: BTreeMap::new(),
+            wanted_cores: None,
             has_failed: false,
         }
     }
@@ -90,6 +94,10 @@ impl Evidence {
         for mut list in std::mem::take(&mut self.lists).into_values() {
             self.warn_of(list.flush());
         }
+    }
+
+    pub(super) fn core_folder(&self, host: &str) -> PathBuf {
+        self.folder_of(host).join(CORES_FOLDER)
     }
 
     /// The name of a kind may have any characters.

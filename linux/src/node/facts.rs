@@ -23,7 +23,7 @@ pub(super) enum Action {
     Printed(Line),
     /// Further bytes of a line that has no end yet. The log gets them if a crash or the end of the run comes first.
     Unfinished(Bytes),
-    /// The previous line has begun or ended a role. It is only for the faults that wait for that.
+    /// The previous line has begun or ended a role.
     ChangedRole {
         name: &'static str,
         has_role: bool,
@@ -66,8 +66,8 @@ impl Action {
                 Some(Activity::Undergoes(what.clone()))
             }
             Self::Violated { name, .. } => Some(Activity::Undergoes(format!("violates `{name}`"))),
+            &Self::ChangedRole { name, has_role } => Some(Activity::ChangesRole { name, has_role }),
             Self::Unfinished(_)
-            | Self::ChangedRole { .. }
             | Self::TookTerm { .. }
             | Self::EndedCommand { .. }
             | Self::Began

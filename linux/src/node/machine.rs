@@ -15,8 +15,10 @@ use super::recovery::STEADY_TIME;
 use super::run::{Exit, with_history, with_run};
 use super::start_order::Departure;
 use super::supervisor::{add_to_list, log};
+use super::time_shares::Purpose;
 use crate::kernel::files::{DiskChange, Files, within_home};
 use crate::kernel::{Ending, Kernel, Output, Stream, signal_name};
+use crate::tracer::real_time;
 use crate::{Computers, Hosts, Message, PrintedRun, earlier};
 use interregnum_core::*;
 use interregnum_sim::run::panics::refuse_run;
@@ -65,6 +67,8 @@ pub struct Process {
     /// The time of the machine's timer. It is moved only to an earlier time, because most timeouts are put off again and again.
     armed: Option<LocalTime>,
     reported_digest: Option<Fingerprint>,
+    /// The processor time of the own instructions of its processes, as far as the run has counted it.
+    counted_user_time: Span,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -158,6 +162,7 @@ impl Machine for Process {
             phase: Phase::Waiting,
             armed: None,
             reported_digest: None,
+            counted_user_time: Span::ZERO,
             version,
         };
         process.kernel.elapsed = preview.elapsed;
@@ -188,6 +193,7 @@ impl Machine for Process {
             return;
         }
         let preview = cx.preview();
+        self.write_due_cores(preview.elapsed);
         self.kernel.elapsed = preview.elapsed;
         self.kernel.set_time(cx.now(), cx.wall());
         self.kernel.net.foresee_faults(&preview);
@@ -242,7 +248,7 @@ fn start_kernel(
     {
         launch.environment.push(format!("{BUG_VARIABLE}={bug}"));
     }
-    launch.follows_threads = preview.follows_tasks;
+    launch.follows_threads = preview.tells_activities;
     let first_version = config.installation.version_in(Life(1), preview.planted_bug);
     let prepared = first_version.prepared_files(&net.hosts);
     layout.prepared = prepared.clone().unwrap_or_default();
@@ -253,6 +259,7 @@ fn start_kernel(
                 version.further_names(&net.hosts, *other).expect("the configuration was checked");
             launch.further_names.extend(names.into_iter().map(|name| (*other, name)));
         }
+        launch.core_folder = run.evidence.as_ref().map(|evidence| evidence.core_folder(&host));
         let has_reader = run.evidence.is_some() || PrintedRun::is_in_this_thread();
         launch.lists_calls = has_reader && are_calls_wanted();
     });
@@ -338,8 +345,47 @@ impl Process {
         self.kernel.start_program()
     }
 
-    /// Runs the threads, and passes on what they do.
+    /// Call this before a step and at the end of a life. The processes have not changed since the previous step.
+    fn write_due_cores(&self, now: Span) {
+        let is_due = |(node, at): &mut (NodeId, Span)| {
+            *node == self.node() && (self.started_at..now).contains(at)
+        };
+        if let Some((_, at)) = with_run(|run| run.evidence.as_mut()?.wanted_cores.take_if(is_due)) {
+            self.kernel.write_cores(at);
+        }
+    }
+
+    fn purpose(&self) -> Purpose {
+        let program = &self.version.program;
+        if program.is_client || program.serves_commands {
+            Purpose::Client
+        } else if self.is_ready {
+            Purpose::Service
+        } else {
+            Purpose::Start
+        }
+    }
+
+    /// Runs the threads, and counts their cost.
     fn run(&mut self, cx: &mut Context<'_, Self>) {
+        let purpose = self.purpose();
+        let start = real_time();
+        self.run_threads(cx);
+        let mut user_time = Span::ZERO;
+        if !matches!(purpose, Purpose::Service) {
+            let total = self.kernel.user_time();
+            user_time = total - std::mem::replace(&mut self.counted_user_time, total);
+        }
+        with_run(|run| {
+            run.time_shares.add(purpose, real_time() - start);
+            run.other_user_time = run.other_user_time + user_time;
+            run.call_count += std::mem::take(&mut self.kernel.call_count);
+            run.crash_count += std::mem::take(&mut self.kernel.crash_count);
+        });
+    }
+
+    /// Runs the threads, and passes on what they do.
+    fn run_threads(&mut self, cx: &mut Context<'_, Self>) {
         if self.phase == Phase::Over {
             return;
         }
@@ -661,6 +707,7 @@ impl Process {
 impl Drop for Process {
     fn drop(&mut self) {
         self.abandon_commands();
+        self.write_due_cores(with_run(|run| run.now) + Span::nanos(1));
         with_run(|run| {
             // A refusal drops the machine of its step before the run learns of its end.
             if let Some(evidence) = &mut run.evidence

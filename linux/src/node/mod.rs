@@ -14,6 +14,7 @@
 //! | `supervisor` | the check that fails a run after an exit, and passes lines on to logs |
 //! | `recovery` | the part of that check that requires healed servers to be ready again |
 //! | `operations` | the check that a storage engine keeps what it has acknowledged |
+//! | `time_shares` | where the processor time of a run goes |
 //! | `run`, `evidence` | what outlasts the lives of a run, and the folder with its logs and files |
 
 mod assertions;
@@ -38,6 +39,7 @@ mod start_order;
 mod supervisor;
 mod system;
 mod template;
+mod time_shares;
 
 pub use lines::Line;
 pub use machine::Process;

@@ -5,9 +5,9 @@ use super::evidence::Evidence;
 use super::installation::Version;
 use super::last_lines::LastLines;
 use super::lines::Line;
+use super::time_shares::TimeShares;
 use crate::kernel::Ending;
 use crate::kernel::files::Layout;
-use crate::tracer::Usage;
 use interregnum_core::{Life, NodeId, NodeSet, Span};
 use interregnum_sim::check::Failure;
 use interregnum_sim::check::common::PROGRAMS_RUN;
@@ -31,8 +31,12 @@ pub(super) struct Run {
     pub(super) nodes: BTreeMap<NodeId, History>,
     /// `None` unless the run is repeated for its logs and files.
     pub(super) evidence: Option<Evidence>,
-    /// The processor time until each program was ready.
-    pub(super) start_usage: Option<Usage>,
+    pub(super) time_shares: TimeShares,
+    /// The processor time of the own instructions of clients, and of servers before they were ready.
+    pub(super) other_user_time: Span,
+    pub(super) call_count: u64,
+    /// The number of processes that a fault of an instruction or `abort` has ended.
+    pub(super) crash_count: u64,
     /// The nodes whose programs are not clients of a workload.
     pub(super) servers: NodeSet,
     /// The nodes from which a fault has taken synced data without a trace that their kernel could notice.

@@ -347,13 +347,20 @@ impl<M: RunsPrograms> RealPrograms<M> for Support {
         with_run(|run| run.evidence = Some(Evidence::new(folder)));
     }
 
+    fn request_cores(&self, node: NodeId, at: Span) {
+        with_run(|run| {
+            if let Some(evidence) = &mut run.evidence {
+                evidence.wanted_cores = Some((node, at));
+            }
+        });
+    }
+
     fn are_ready(&self) -> bool {
         with_run(|run| {
             let are_ready = run.nodes.values().all(|history| !history.is_awaited)
                 && run.agenda.follow_start(run.seed.unwrap_or(0));
             if are_ready {
                 run.faults_began_at = Some(run.now);
-                run.start_usage.get_or_insert_with(Usage::of_this_thread);
             }
             are_ready
         })
@@ -445,15 +452,9 @@ impl<M: RunsPrograms> RealPrograms<M> for Support {
     }
 
     fn count_processor_time(&self) {
-        let end = Usage::of_this_thread();
-        let start = with_run(|run| run.start_usage).unwrap_or(end);
-        let after_start = end.total - start.total;
-        let computing = (end.user - start.user).min(after_start);
+        let usage = Usage::of_this_thread();
         let mut sum = self.processor_time.lock().unwrap_or_else(PoisonError::into_inner);
-        sum.runs += 1;
-        sum.starting = sum.starting + start.total;
-        sum.computing = sum.computing + computing;
-        sum.system_calls = sum.system_calls + (after_start - computing);
+        with_run(|run| run.time_shares.add_run_to(&mut sum, usage, run.other_user_time));
     }
 
     fn take_processor_time(&self) -> ProcessorTime {

@@ -9,7 +9,7 @@ use super::simulation::RunsPrograms;
 use crate::PrintedRun;
 use interregnum_core::{Assertion, NodeId, ProcessId, Span};
 use interregnum_sim::check::common::{
-    CHILD_CRASHES, PROGRAM_EXITS, PROGRAMS_NOT_READY, PROGRAMS_RUN,
+    CHILD_CRASHES, PROCESS_CRASHES, PROGRAM_EXITS, PROGRAMS_NOT_READY, PROGRAMS_RUN, SYSTEM_CALLS,
 };
 use interregnum_sim::check::{Check, Failure, Property, PropertyCounts, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
@@ -194,6 +194,8 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
     fn counts(&self) -> Vec<(&'static str, u64)> {
         vec![
             (PROGRAM_EXITS, with_run(|run| run.exit_count)),
+            (SYSTEM_CALLS, with_run(|run| run.call_count)),
+            (PROCESS_CRASHES, with_run(|run| run.crash_count)),
             (CHILD_CRASHES, self.child_crash_count),
             (PROGRAMS_NOT_READY, self.recovery.unready_count),
         ]

@@ -3,6 +3,7 @@
 //! Linux takes requests only from the thread that has started a process, so nothing here may move to another thread.
 
 mod breakpoints;
+mod core_file;
 mod filter;
 mod functions;
 mod instructions;
@@ -29,7 +30,7 @@ pub(crate) use process::{Mapping, Start, TICKS_PER_SECOND, TracedProcess};
 pub(crate) use signal::{Action, SignalInfo};
 pub(crate) use stacks::Binaries;
 pub(crate) use thread::{Event, Lost, Tracee};
-pub(crate) use usage::Usage;
+pub(crate) use usage::{Usage, real_time};
 pub(crate) use vdso::Vdso;
 
 use nix::errno::Errno;

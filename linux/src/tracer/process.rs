@@ -4,10 +4,12 @@ use super::raw::{self, Until};
 use super::thread::{Lost, Tracee};
 use super::vdso::{CALL_ADDRESS, SCRATCH_ADDRESS};
 use super::{flags, usage};
+use interregnum_core::Span;
 use libc::*;
 use nix::unistd::Pid;
 use std::collections::BTreeSet;
 use std::ops::Range;
+use std::path::PathBuf;
 use syscalls::Sysno;
 
 /// A thread that makes no calls stops this often in each second of processor time.
@@ -94,6 +96,15 @@ impl TracedProcess {
     pub(crate) fn mappings(&self) -> Vec<Mapping> {
         let text = std::fs::read(format!("/proc/{}/maps", self.id)).unwrap_or_default();
         String::from_utf8_lossy(&text).lines().filter_map(Mapping::parse).collect()
+    }
+
+    pub(crate) fn user_time(&self) -> Span {
+        usage::user_time_of(self.id)
+    }
+
+    /// Returns the path of an entry of the real process in `/proc`.
+    pub(crate) fn entry(&self, name: &str) -> PathBuf {
+        format!("/proc/{}/{name}", self.id).into()
     }
 }
 

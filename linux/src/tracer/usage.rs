@@ -50,6 +50,18 @@ impl Usage {
     }
 }
 
+/// Returns a reading of the real monotonic clock.
+pub(crate) fn real_time() -> Span {
+    raw::read_clock(libc::CLOCK_MONOTONIC)
+}
+
+/// Returns the time of the own instructions of a living process.
+pub(super) fn user_time_of(process: Pid) -> Span {
+    let mut usage = Usage::default();
+    usage.add(process);
+    usage.user
+}
+
 pub(super) fn begin_process(process: Pid) {
     PROCESSES.with_borrow_mut(|processes| processes.living.insert(process));
 }

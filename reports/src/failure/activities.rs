@@ -26,9 +26,17 @@ const MAX_WHOLE_VALUES: usize = 4;
 /// The words for some activities, or for a line.
 struct Clause {
     words: String,
+    /// The same words with only the length of their data, if they have data.
+    without_data: Option<String>,
     /// The clauses with the lowest weight are left out first.
     weight: u8,
+    thread: Option<u64>,
 }
+
+/// The weight of a line that runs which pass do not print, and of a change of a role. These are never left out.
+const ALWAYS_SHOWN: u8 = 5;
+/// A dump of a crash has hundreds of such lines, and its first ones name the cause.
+const MAX_ALWAYS_SHOWN: usize = 8;
 
 /// An activity with the index of its line in the step.
 type Placed<'t> = (usize, &'t Activity);
@@ -68,6 +76,7 @@ pub(super) fn shape_of(activity: &Activity) -> String {
             )
         }
         Activity::Writes { bytes, offered, .. } if bytes.len() < *offered => "a part".to_owned(),
+        Activity::Rests { .. } => "a rest".to_owned(),
         Activity::Loses { error: text, .. } | Activity::Undergoes(text) => text.clone(),
         _ if let Some(line) = LogLine::of(activity) => line.pattern(),
         _ => format!("{:?} {}", std::mem::discriminant(activity), first_word()),
@@ -198,12 +207,17 @@ impl<'t> Narrator<'_, 't> {
             }
             let is_needed = number == 0 || followed.contains(&line.line) || line.call().is_some();
             for words in words {
-                clauses.push(Clause { words, weight: if is_needed { 4 } else { 2 } });
+                clauses.push(Clause {
+                    words,
+                    without_data: None,
+                    weight: if is_needed { 4 } else { 2 },
+                    thread: None,
+                });
             }
             pending.extend(line.activities.iter().map(|it| (number, &it.activity)));
         }
         self.add_clauses((index, followed), &pending, &mut link, &mut clauses);
-        shortened(&clauses)
+        shortened(clauses)
     }
 
     /// Describes one activity without its step.
@@ -228,15 +242,29 @@ impl<'t> Narrator<'_, 't> {
             let has_name =
                 run.iter().flat_map(|it| words_of(it.1)).any(|word| self.names.contains(&word));
             let weight = match first {
+                Activity::ChangesRole { .. } => ALWAYS_SHOWN,
+                _ if self.is_unusual(first) => ALWAYS_SHOWN,
                 Activity::Prints(_) if followed.contains(&line.line) => 4,
-                Activity::Undergoes(_) | Activity::Loses { .. } => 4,
+                Activity::Undergoes(_) | Activity::Loses { .. } | Activity::Rests { .. } => 4,
                 _ if has_name || LogLine::of(first).is_some_and(LogLine::is_warning) => 3,
                 Activity::Prints(_) | Activity::Logs(..) => 1,
                 _ if is_formality(first) && *link == link_of(first) => 0,
                 _ => 2,
             };
-            clauses.push(Clause { words: self.words_for(index, run, link), weight });
+            let words = self.words_for(index, run, link);
+            let length: usize = run.iter().filter_map(|it| bytes_of(it.1)).map(<[u8]>::len).sum();
+            let without_data = (length > 0 && !has_name)
+                .then(|| words.replacen(&data_of(run), &format_count(length as u64, "byte"), 1));
+            let told = line.activities.iter().find(|it| std::ptr::eq(&it.activity, first));
+            let has_threads = self.steps.with_threads.contains(self.steps.all[index].actor());
+            let thread = told.and_then(|it| it.task).filter(|_| has_threads);
+            clauses.push(Clause { words, without_data, weight, thread });
         }
+    }
+
+    fn is_unusual(&self, activity: &Activity) -> bool {
+        let line = LogLine::of(activity);
+        line.zip(self.usual_lines).is_some_and(|(line, usual)| !usual.contains(&line.pattern()))
     }
 
     fn words_for(&self, index: usize, run: &[Placed<'_>], named: &mut Option<Link>) -> String {
@@ -253,7 +281,11 @@ impl<'t> Narrator<'_, 't> {
             }
             Activity::Logs(LogLevel::Warn, text) => format!("warns `{}`", self.excerpt(text)),
             Activity::Logs(_, text) => format!("logs `{}`", self.excerpt(text)),
-            Activity::Undergoes(what) => printable_text(what),
+            Activity::Undergoes(words) | Activity::Rests { words, .. } => printable_text(words),
+            Activity::ChangesRole { name, has_role: true } => format!("takes the role `{name}`"),
+            Activity::ChangesRole { name, has_role: false } => {
+                format!("gives up the role `{name}`")
+            }
             Activity::File { path, operation: FileActivity::Sync } => {
                 let next = step.lines[number + 1..]
                     .iter()
@@ -418,25 +450,47 @@ fn at_byte(offset: u64) -> String {
     if offset == 0 { String::new() } else { format!(" at byte {}", format_number(offset)) }
 }
 
-/// Joins the clauses. If they are too long, those with the lowest weight are only counted, the earliest first.
-fn shortened(clauses: &[Clause]) -> String {
+/// Joins the clauses. If they are too long, data gives way first. Then those with the lowest weight are only counted, the earliest
+/// first.
+fn shortened(mut clauses: Vec<Clause>) -> String {
     let mut order = Vec::from_iter(0..clauses.len());
     order.sort_by_key(|index| std::cmp::Reverse((clauses[*index].weight, *index)));
-    let mut kept = BTreeSet::new();
+    let mut excess = clauses
+        .iter()
+        .map(|it| it.words.chars().count())
+        .sum::<usize>()
+        .saturating_sub(MAX_STEP_CHARS);
+    for index in order.iter().rev() {
+        let clause = &mut clauses[*index];
+        if let Some(short) =
+            clause.without_data.take().filter(|it| excess > 0 && it.len() < clause.words.len())
+        {
+            excess = excess.saturating_sub(clause.words.len() - short.len());
+            clause.words = short;
+        }
+    }
+    let always_shown = (0..clauses.len()).filter(|index| clauses[*index].weight == ALWAYS_SHOWN);
+    let mut kept = BTreeSet::from_iter(always_shown.take(MAX_ALWAYS_SHOWN));
+    let min_count = kept.len() + 3;
     let mut length = 0;
-    for index in order {
+    for index in order.into_iter().filter(|index| clauses[*index].weight < ALWAYS_SHOWN) {
         length += clauses[index].words.chars().count();
-        if kept.len() < 3
+        if kept.len() < min_count
             || length <= MAX_STEP_CHARS * if clauses[index].weight > 3 { 2 } else { 1 }
         {
             kept.insert(index);
         }
     }
+    let mut named_thread = None;
     let mut texts = Vec::new();
     let indices = Vec::from_iter(0..clauses.len());
     for run in indices.chunk_by(|one, next| !kept.contains(one) && !kept.contains(next)) {
         if kept.contains(&run[0]) {
-            texts.push(clauses[run[0]].words.clone());
+            let Clause { words, thread, .. } = &clauses[run[0]];
+            match thread.filter(|thread| named_thread.replace(*thread) != Some(*thread)) {
+                Some(thread) => texts.push(format!("(thread {thread}) {words}")),
+                None => texts.push(words.clone()),
+            }
         } else {
             texts.push(format!("… {} more", run.len()));
         }

@@ -100,6 +100,9 @@ pub struct Step {
     /// True if `has_bug` was true in the step.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_bug: bool,
+    /// True if programs have done other things since the previous step that is shown.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub follows_gap: bool,
     /// The data and lines of a program that `what` shortens, each up to 64 KiB.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub whole_values: Vec<String>,
@@ -140,7 +143,8 @@ impl Explanation {
         limit: &SearchLimit<'_>,
     ) -> Self {
         let Some(shrunk) = shrunk else {
-            return Self::of_system((system, scenario), run, (limit.essential, limit));
+            let comparison = limit.compares_runs.then_some(limit as &dyn Monitor);
+            return Self::of_system((system, scenario), run, (limit.essential, comparison));
         };
         let command =
             run.reduction.as_ref().map(|file| run.shrunk_command(file)).unwrap_or_default();
@@ -150,7 +154,8 @@ impl Explanation {
             small.recording =
                 record_failure_within(system, &shrunk.scenario, &shrunk.outcome, monitors);
         }
-        let explanation = Self::of_system((system, &shrunk.scenario), &mut small, monitors);
+        let explanation =
+            Self::of_system((system, &shrunk.scenario), &mut small, (limit.essential, Some(limit)));
         let reduced = ReducedRun {
             run: small,
             nodes: shrunk.scenario.cluster.nodes,
@@ -164,7 +169,7 @@ impl Explanation {
     fn of_system(
         (system, scenario): (&dyn AnySystem, &Scenario),
         run: &mut KeptRun,
-        monitors: (&dyn Monitor, &dyn Monitor),
+        monitors: (&dyn Monitor, Option<&dyn Monitor>),
     ) -> Self {
         let Ok(prepared) = system.prepare(scenario) else { return Self::of_recording(run) };
         let parts = system.parts().iter().enumerate().skip(1);
@@ -181,15 +186,20 @@ impl Explanation {
         run: &mut KeptRun,
         monitor: &dyn Monitor,
     ) -> Self {
-        Self::of_repeated_run((prepared, scenario), run, NodeNames::default(), (monitor, monitor))
+        Self::of_repeated_run(
+            (prepared, scenario),
+            run,
+            NodeNames::default(),
+            (monitor, Some(monitor)),
+        )
     }
 
-    /// `limit` cancels only the runs with which the logs are compared.
+    /// `limit` cancels only the runs with which the logs are compared. Without it, there are none.
     fn of_repeated_run(
         (prepared, scenario): (&dyn PreparedScenario, &Scenario),
         run: &mut KeptRun,
         node_names: NodeNames,
-        (monitor, limit): (&dyn Monitor, &dyn Monitor),
+        (monitor, limit): (&dyn Monitor, Option<&dyn Monitor>),
     ) -> Self {
         let trace = trace_failure(prepared, &run.outcome, monitor);
         let should_repeat =
@@ -200,6 +210,7 @@ impl Explanation {
         let mut activities = trace.events.iter().flat_map(|event| &event.activities);
         if activities.any(|told| LogLine::of(&told.activity).is_some())
             && !run.outcome.was_never_ready()
+            && let Some(limit) = limit
         {
             background.usual_lines = usual_log_patterns(prepared, run.outcome.seed, limit);
         }
@@ -249,7 +260,8 @@ impl Explanation {
         if !trace.programs.is_empty() && !is_stall {
             names = keys_of(what, violation);
         }
-        let narrator = Narrator { steps: &steps, names, nodes };
+        let narrator =
+            Narrator { steps: &steps, names, nodes, usual_lines: background.usual_lines.as_ref() };
         let stall = is_stall.then(|| Repetitions::of(&steps, outcome, violation.at_ns));
         let waits = stall
             .as_ref()
@@ -282,6 +294,9 @@ impl Explanation {
         chosen.extend(losses::latest_steps_with_losses(&steps, &trace.power_failures));
         let note = |step| evidence.note(step).or((Some(step) == failing).then(String::new));
         explanation.steps = tell(&narrator, trace, &chosen, &note, is_stall);
+        if !trace.programs.is_empty() {
+            faults::insert_as_steps(&mut explanation.steps, &trace.faults, violation.at_ns, nodes);
+        }
         explanation.sentence = sentence(&nodes.describe_failure(violation), &narrator.names);
         let faults =
             violation.faults.iter().map(|fault| sentence(&nodes.translate(fault), &narrator.names));
@@ -389,7 +404,11 @@ fn tell(
             Some(failure) => losses::describe(failure),
             None => narrator.describe(index, &followed, &tells_timer),
         };
+        let first_unshown = chosen.range(..index).next_back().map_or(0, |previous| previous + 1);
+        let mut unshown = narrator.steps.all[first_unshown..index].iter();
         Step {
+            follows_gap: unshown
+                .any(|it| it.is_of_program && !it.is_silent() && !it.is_formality()),
             at_ns: line.at_ns,
             process: step.actor().to_owned(),
             kind: line.text.kind.clone(),

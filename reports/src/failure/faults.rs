@@ -1,11 +1,13 @@
 //! Describes the faults that came before a failure.
 
 use super::evidence::last_lines;
+use super::explanation::Step;
 use super::node_names::NodeNames;
 use super::values::round_times;
 use crate::formatting::format_count;
 use interregnum_core::{NodeId, NodeSet, Span};
 use interregnum_sim::check::HighlightKind;
+use interregnum_sim::cluster::event::EventKind;
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::traced::TracedFault;
 use interregnum_sim::scenario::{
@@ -29,7 +31,11 @@ pub(super) fn of_run(
         .highlights
         .iter()
         .find(|it| it.kind == HighlightKind::Calm && it.at_ns <= failed_at);
-    let described = begun.iter().filter(|fault| fault.at_ns <= failed_at).map(|fault| {
+    // Random faults without an effect would push the decisive one out of the list.
+    let is_listed = |fault: &&TracedFault| {
+        fault.at_ns <= failed_at && (fault.has_effect || scenario.chaos.is_none())
+    };
+    let described = begun.iter().filter(is_listed).map(|fault| {
         let is_instant = fault.fault.lasts.is_none() || fault.change.is_some();
         let healed = outcome.calm.as_ref().and_then(|calm| calm.healed.as_ref());
         let stays_stopped = fault.fault.chaos_kind().is_some_and(ChaosKind::stops_processes)
@@ -41,7 +47,11 @@ pub(super) fn of_run(
             None if end.is_some() && !stays_stopped => ", until the faults end".to_owned(),
             None => ", until the failure".to_owned(),
         };
-        describe(fault, &nodes.translate(&fault.whom), &length)
+        format!(
+            "at {}: {}",
+            Span::nanos(fault.at_ns),
+            describe(fault, &nodes.translate(&fault.whom), &length)
+        )
     });
     let max_lines = if scenario.chaos.is_some() { MAX_RANDOM_FAULTS } else { MAX_LISTED_FAULTS };
     let mut lines = last_lines(described.collect(), max_lines, "earlier fault");
@@ -80,13 +90,54 @@ pub(super) fn of_run(
     lines.iter().map(|line| round_times(line)).collect()
 }
 
+/// Adds the beginnings and ends of the latest faults to the steps. Those that stop processes or start commands have steps already.
+pub(super) fn insert_as_steps(
+    steps: &mut Vec<Step>,
+    begun: &[TracedFault],
+    failed_at: u64,
+    nodes: &NodeNames,
+) {
+    let has_own_step = |fault: &Fault| {
+        fault.chaos_kind().is_some_and(ChaosKind::stops_processes) || fault.command_name().is_some()
+    };
+    let latest = begun
+        .iter()
+        .rev()
+        .filter(|it| it.at_ns <= failed_at && it.has_effect)
+        .take(MAX_RANDOM_FAULTS);
+    for fault in latest.filter(|it| !has_own_step(&it.fault)) {
+        let whom = nodes.translate(&fault.whom);
+        let beginning = (
+            fault.at_ns,
+            EventKind::FaultBegan,
+            format!("a fault begins: {}", describe(fault, &whom, "")),
+        );
+        let kind = fault.fault.label().replace(['_', '-'], " ");
+        let end = fault.ended_at_ns.filter(|at_ns| *at_ns <= failed_at);
+        let end = end.map(|at_ns| {
+            (
+                at_ns,
+                EventKind::FaultEnded,
+                format!("the {kind} from {} ends", Span::nanos(fault.at_ns)),
+            )
+        });
+        for (at_ns, kind, what) in [beginning].into_iter().chain(end) {
+            let index = steps.partition_point(|step| step.at_ns < at_ns);
+            for cause in steps.iter_mut().filter_map(|step| step.cause.as_mut()) {
+                *cause += usize::from(*cause >= index);
+            }
+            let what = round_times(&what);
+            steps.insert(
+                index,
+                Step { at_ns, kind: kind.name().to_owned(), what, ..Step::default() },
+            );
+        }
+    }
+}
+
 /// `length` says how long the fault has really lasted, which the calm phase may have cut short.
-fn describe(
-    TracedFault { at_ns, fault, change, .. }: &TracedFault,
-    whom: &str,
-    length: &str,
-) -> String {
-    let what = match change {
+fn describe(TracedFault { fault, change, .. }: &TracedFault, whom: &str, length: &str) -> String {
+    match change {
         None if let Some(words) = describe_socket_fault(fault, whom, length) => words,
         None if let Some(name) = fault.command_name() => {
             format!("the command `{}` on {whom}", name.escape_debug())
@@ -116,8 +167,7 @@ fn describe(
                 details(fault)
             )
         }
-    };
-    format!("at {}: {what}", Span::nanos(*at_ns))
+    }
 }
 
 /// Says how a fault of files is limited. The step of a power failure tells its losses.
@@ -158,6 +208,7 @@ fn details(fault: &Fault) -> String {
         "at" | "for" | "when" | "dice" | "why" | "limits" | "groups" => false,
         "reached_by" => value != "all",
         "isolate" | "from" | "to" if fault.partition.is_some() => false,
+        "target" if has_only_host_names(value) => false,
         "target" => value
             .to_string()
             .split(|c: char| !c.is_alphabetic())
@@ -174,6 +225,16 @@ fn details(fault: &Fault) -> String {
         words += &format!(", just {side} a `{}`", when.seam);
     }
     words
+}
+
+fn has_only_host_names(target: &Value) -> bool {
+    match target {
+        Value::String(name) => {
+            name.rsplit_once('-').is_some_and(|(_, number)| number.parse::<u8>().is_ok())
+        }
+        Value::Array(targets) => targets.iter().all(has_only_host_names),
+        _ => false,
+    }
 }
 
 fn describe_field(name: &str, value: &Value) -> String {

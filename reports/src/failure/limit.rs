@@ -14,6 +14,8 @@ pub(crate) struct SearchLimit<'m> {
     outer: &'m dyn Monitor,
     /// The monitor for the few runs that an explanation needs even after the deadline.
     pub(crate) essential: &'m dyn Monitor,
+    /// False if the user wants no further runs of real programs than the explanation needs.
+    pub(crate) compares_runs: bool,
     seed: u64,
     /// Precedes the first line of progress, so that a process that is killed later has named its failure.
     pub(crate) announcement: Option<String>,
@@ -37,6 +39,7 @@ impl<'m> SearchLimit<'m> {
         Self {
             outer,
             essential: outer,
+            compares_runs: true,
             seed,
             announcement: None,
             started: Instant::now(),

@@ -121,6 +121,7 @@ impl<'i> Investigation<'i> {
         let &Self { system, scenario, monitor, .. } = self;
         let failed = &run.outcome;
         let mut limit = SearchLimit::new(monitor, failed.seed, self.deadline);
+        limit.compares_runs = self.effort != Effort::NONE || !system.has_real_programs();
         let mut reduced = None;
         if self.reduces && failed.violation.is_some() && self.effort != Effort::NONE {
             // An interrupt from now on keeps the best result so far. A campaign reduces again when it is resumed.
@@ -147,7 +148,7 @@ impl<'i> Investigation<'i> {
                 || !matches!(reduced, Some(Ok(_)));
             run.recording = match self.real_run {
                 Some(real) => record_without_neighbour(real, failed, monitor),
-                None if needs_neighbour => {
+                None if needs_neighbour && limit.compares_runs => {
                     record_failure_within(system, scenario, failed, (limit.essential, &limit))
                 }
                 None => system

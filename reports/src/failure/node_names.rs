@@ -18,13 +18,8 @@ pub struct NodeNames(BTreeMap<String, String>);
 
 impl NodeNames {
     pub(super) fn of(kinds: &[NodeKind]) -> Self {
-        let mut names = BTreeMap::new();
-        for kind in kinds {
-            for (index, node) in kind.nodes.iter().enumerate() {
-                names.insert(node.to_string(), format!("{}-{index}", kind.name));
-            }
-        }
-        Self(names)
+        let names = NodeKind::host_names(kinds).into_iter();
+        Self(names.map(|(node, name)| (node.to_string(), name)).collect())
     }
 
     /// Drops the names that no run can have made. A stored file may contain anything.
@@ -104,7 +99,6 @@ impl NodeNames {
         let mut names = Vec::from_iter(&self.0);
         names.sort_by_key(|(node, _)| node_number(node));
         let clauses = Vec::from_iter(names.iter().map(|(node, name)| format!("{name} is {node}")));
-        (!clauses.is_empty())
-            .then(|| format!("In values, scenarios and traces, {}.", clauses.join(", ")))
+        (!clauses.is_empty()).then(|| format!("In values and traces, {}.", clauses.join(", ")))
     }
 }

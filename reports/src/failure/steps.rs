@@ -179,6 +179,8 @@ pub(super) struct Steps<'t> {
     pub(super) power_failures: &'t [PowerFailure],
     /// The processes that run programs.
     pub(super) programs: BTreeSet<&'t str>,
+    /// The real programs in one of whose lives several threads or processes have acted.
+    pub(super) with_threads: BTreeSet<&'t str>,
     /// The number of steps that are not silent.
     pub(super) visible_count: usize,
     /// The time of the failure. If everything hangs, it is long after the last step.
@@ -220,11 +222,28 @@ impl<'t> Steps<'t> {
                 steps.end_step(end);
             }
         }
+        steps.find_threads();
         steps.find_shapes();
         steps.find_odd_arrivals();
         steps.connections = Connections::follow(&mut steps.all, steps.complete_from);
         steps.visible_count = steps.all.iter().filter(|step| !step.is_silent()).count();
         steps
+    }
+
+    fn find_threads(&mut self) {
+        let mut first_threads = BTreeMap::new();
+        for step in &self.all {
+            if step.kind == Kind::Booted {
+                first_threads.remove(step.actor());
+            }
+            for told in
+                step.lines.iter().flat_map(|line| &line.activities).filter(|it| it.is_of_thread)
+            {
+                if *first_threads.entry(step.actor()).or_insert(told.task) != told.task {
+                    self.with_threads.insert(step.actor());
+                }
+            }
+        }
     }
 
     fn find_shapes(&mut self) {

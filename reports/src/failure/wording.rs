@@ -31,6 +31,8 @@ pub(super) struct Narrator<'s, 't> {
     /// The names of the failure. They are kept where a value is cut.
     pub(super) names: BTreeSet<String>,
     pub(super) nodes: &'s NodeNames,
+    /// The patterns of the lines that programs print in runs that pass, if they are known.
+    pub(super) usual_lines: Option<&'s BTreeSet<String>>,
 }
 
 /// The words for one or more effects that differ only in their ends, such as the receivers of a message.

@@ -98,7 +98,8 @@ impl Target {
     }
 
     /// Returns this target and all targets in it.
-    pub(crate) fn with_inner(&self) -> Vec<&Self> {
+    #[must_use]
+    pub fn with_inner(&self) -> Vec<&Self> {
         let inner = match self {
             Self::OtherThan { target, .. } | Self::Any { other_than: Some(target), .. } => {
                 std::slice::from_ref(&**target)

@@ -3,15 +3,17 @@
 //! | module | content |
 //! | --- | --- |
 //! | `search` | runs candidates, keeps the smallest, and decides when to stop |
+//! | `programs` | the first steps for real programs |
 //! | `losses` | shrinks the lists of what the power failures of real programs lose |
 //! | `runs_ahead` | makes slow runs side by side |
 //! | `steps` | changes a scenario into a candidate |
 //!
 //! The result is a scenario with listed faults, so it keeps its meaning when the choice of random faults changes. The
-//! search is seeded, and its effort is counted in runs and events, not by a clock. The result is therefore the same on
+//! search is seeded, and its effort is counted in runs, events and system calls, not by a clock. The result is therefore the same on
 //! every machine.
 
 mod losses;
+mod programs;
 mod runs_ahead;
 mod search;
 mod steps;

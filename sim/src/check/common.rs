@@ -32,6 +32,10 @@ pub static PROGRAMS_RUN: Property = Property::invariant(
 pub const PROGRAM_EXITS: &str = "program_exits";
 /// The count of the crashed processes of real programs that have gone on running.
 pub const CHILD_CRASHES: &str = "child_crashes";
+/// The count of all crashed processes of real programs. A replay writes their core files.
+pub const PROCESS_CRASHES: &str = "process_crashes";
+/// The count of the system calls of real programs. The cost of a run follows it.
+pub const SYSTEM_CALLS: &str = "system_calls";
 /// The count of the healed real programs that were not ready after the faults.
 pub const PROGRAMS_NOT_READY: &str = "programs_not_ready";
 

@@ -9,9 +9,11 @@ use std::fmt;
 pub struct ProcessorTime {
     /// The number of runs.
     pub runs: u64,
-    /// All work until each program has been ready.
+    /// All work of servers that are not ready yet, also after restarts.
     pub starting: Span,
-    /// The programs' own instructions after that, also in restarts.
+    /// All work of client programs and of the node of the commands.
+    pub clients: Span,
+    /// The own instructions of servers that are ready.
     pub computing: Span,
     /// The rest: the stops of the programs, and the simulator's work on their calls.
     pub system_calls: Span,
@@ -19,14 +21,16 @@ pub struct ProcessorTime {
 
 impl fmt::Display for ProcessorTime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let total = (self.starting + self.computing + self.system_calls).as_nanos().max(1);
+        let total =
+            (self.starting + self.clients + self.computing + self.system_calls).as_nanos().max(1);
         let percent = |part: Span| (100 * part.as_nanos() + total / 2) / total;
         let millis = (total / self.runs.max(1)).div_ceil(1_000_000);
         write!(
             f,
-            "a run takes {} of processor time: {}% for starting, {}% for computing, and {}% for system calls",
+            "a run takes {} of processor time: {}% for starts and restarts of servers, {}% for clients, {}% for computing, and {}% for system calls",
             Span::millis(millis),
             percent(self.starting),
+            percent(self.clients),
             percent(self.computing),
             percent(self.system_calls)
         )

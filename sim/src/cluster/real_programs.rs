@@ -11,6 +11,9 @@ pub trait RealPrograms<M: Machine>: Debug + Send + Sync {
     /// Lets the run that begins write the logs and files of its nodes into this folder. That must not change the run.
     fn collect_evidence(&self, folder: &Path);
 
+    /// Lets a run that collects evidence also write core files of the processes that this node has at this time.
+    fn request_cores(&self, _node: NodeId, _at: Span) {}
+
     /// Returns true if each program has been ready. Clients begin then, and the times of all faults count from then.
     /// A program that does not become ready must fail the run.
     fn are_ready(&self) -> bool;

@@ -8,9 +8,10 @@ use crate::registry::{AnySystem, Registry, common_counter_names, system_counter_
 use crate::run::configured_system::ConfiguredSystem;
 use crate::scenario::{
     ChaosLimits, ChaosSettings, CommandKind, Expectation, ExpectedResult, Fault, FaultFamily,
-    Members, Mistake, NamedKind, Scenario, ScenarioChecker, SystemNames, path_step,
+    Members, Mistake, NamedKind, Scenario, ScenarioChecker, SystemNames, Target, path_step,
     split_role_and_part, suggest_name,
 };
+use crate::system::NodeKind;
 use interregnum_core::NodeSet;
 
 /// Returns every mistake, except those in the system's own settings. The system checks these.
@@ -63,6 +64,7 @@ pub(super) fn check_against_setup(system: &dyn ConfiguredSystem) -> Vec<Mistake>
     mistakes.extend(faults_without_store(scenario, system.service_faults()));
     mistakes.extend(unknown_clients(system));
     mistakes.extend(impossible_commands(system));
+    mistakes.extend(unknown_hosts(system));
     if scenario.expect.at_most.is_empty() {
         return mistakes;
     }
@@ -104,6 +106,34 @@ fn unknown_clients(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
         (highest >= count).then(|| Mistake::new(format!("faults[{index}]"), message))
     });
     mistakes.collect()
+}
+
+/// Returns a mistake for each target such as `db-7` that has the name of a kind, but is none of its nodes.
+fn unknown_hosts(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
+    let hosts = NodeKind::host_names(&system.node_kinds());
+    let words = system.target_words();
+    let mut mistakes = Vec::new();
+    for (index, fault) in system.scenario().faults.iter().enumerate() {
+        let files = fault.file_target().map(|files| files.on);
+        let further = fault.reached_by.iter().chain(&files).flat_map(Target::with_inner);
+        for target in fault.targets().into_iter().chain(further) {
+            if let Target::Named(name) = target
+                && !words.contains(&name.as_str())
+                && name.rsplit_once('-').is_some_and(|(kind, number)| {
+                    words.contains(&kind) && number.parse::<u8>().is_ok()
+                })
+                && hosts.iter().all(|(_, host)| host != name)
+            {
+                let help =
+                    suggest_name(name, "the nodes", hosts.iter().map(|(_, host)| host.as_str()));
+                mistakes.push(Mistake {
+                    help,
+                    ..Mistake::new(format!("faults[{index}]"), format!("there is no node `{name}`"))
+                });
+            }
+        }
+    }
+    mistakes
 }
 
 /// Returns a mistake for each listed fault that starts an unknown command, or one whose prefix gives it another time.

@@ -40,6 +40,7 @@ pub(crate) trait ConfiguredSystem {
     fn calm_bound(&self) -> Span;
     fn program_nodes(&self) -> NodeSet;
     fn commands(&self) -> Vec<NodeCommand>;
+    fn may_spare_clients(&self) -> bool;
     fn always_healed(&self) -> NodeSet;
     fn unworkable_settings(&self) -> Vec<Mistake>;
     fn probes(&self) -> Option<Vec<&'static str>>;
@@ -162,6 +163,10 @@ impl<S: System> ConfiguredSystem for WithSetup<'_, S> {
 
     fn commands(&self) -> Vec<NodeCommand> {
         self.system.commands(self.setup)
+    }
+
+    fn may_spare_clients(&self) -> bool {
+        self.system.may_spare_clients(self.setup)
     }
 
     fn always_healed(&self) -> NodeSet {

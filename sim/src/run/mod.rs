@@ -135,6 +135,9 @@ pub(crate) fn run<'r, S: System>(
     let mut collector = None;
     if let (Some(programs), Some(folder)) = (system.real_programs(), folder) {
         programs.collect_evidence(folder);
+        if let Some((node, at)) = recorder.as_ref().and_then(|recorder| recorder.wanted_cores()) {
+            programs.request_cores(node, at);
+        }
         collector = Some(programs);
     }
     let mut run = match Run::new(system, setup, failover_time, seed, recorder, monitor) {

@@ -15,7 +15,7 @@ use crate::run::plan::CALM_FAULT;
 use crate::run::traced::{Detail, PowerFailure, TracedEvent, TracedFault};
 use crate::scenario::Members;
 use interregnum_core::{
-    Activity, CallId, Fingerprint, Machine, NodeSet, ProcessId, Span, Volume, WaitingTask,
+    Activity, CallId, Fingerprint, Machine, NodeId, NodeSet, ProcessId, Span, Volume, WaitingTask,
 };
 use litemap::LiteMap;
 use std::collections::BTreeMap;
@@ -94,6 +94,11 @@ pub trait Recorder: Send {
 
     /// Returns a folder if the run must save the logs and files of its real programs there.
     fn evidence_folder(&self) -> Option<&Path> {
+        None
+    }
+
+    /// Returns the node and the time for which that folder must get core files.
+    fn wanted_cores(&self) -> Option<(NodeId, Span)> {
         None
     }
 

@@ -45,6 +45,8 @@ pub struct TracedActivity {
     pub activity: Activity,
     /// The number of its task or thread, if the run follows those.
     pub task: Option<u64>,
+    /// True if that is a thread of a real program.
+    pub is_of_thread: bool,
 }
 
 impl TracedEvent {
@@ -121,6 +123,8 @@ pub struct TracedFault {
     pub nodes: NodeSet,
     /// The nodes, clients or links that it hit, or the new members.
     pub whom: String,
+    /// False if the run would have been the same without it.
+    pub has_effect: bool,
 }
 
 /// A power failure of a node that runs a real program.

@@ -199,6 +199,11 @@ pub trait System: Send + Sync + 'static {
         NodeSet::EMPTY
     }
 
+    /// Returns true if the clients are real programs whose crashes most seeds may leave out.
+    fn may_spare_clients(&self, setup: &Setup<'_, Self>) -> bool {
+        false
+    }
+
     /// Returns the commands of the real programs, each name once.
     fn commands(&self, setup: &Setup<'_, Self>) -> Vec<crate::cluster::NodeCommand> {
         Vec::new()

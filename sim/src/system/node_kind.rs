@@ -1,7 +1,7 @@
 //! Nodes with different jobs in one cluster.
 
 use crate::check::SufficientSets;
-use interregnum_core::NodeSet;
+use interregnum_core::{NodeId, NodeSet};
 
 /// The nodes that have the same job, such as all participants.
 #[derive(Clone, Debug)]
@@ -34,6 +34,22 @@ impl NodeKind {
             is_client: false,
             has_requested_faults: false,
         }
+    }
+
+    /// Returns each node with its name, such as `db-0`.
+    #[must_use]
+    pub fn host_names(kinds: &[Self]) -> Vec<(NodeId, String)> {
+        let mut names = Vec::new();
+        for kind in kinds {
+            for (index, node) in kind.nodes.iter().enumerate() {
+                names.push((node, format!("{}-{index}", kind.name)));
+            }
+        }
+        names
+    }
+
+    pub(crate) fn node_named(kinds: &[Self], name: &str) -> Option<NodeId> {
+        Self::host_names(kinds).into_iter().find(|(_, host)| host == name).map(|(node, _)| node)
     }
 
     pub(crate) const fn sufficient_sets(&self) -> SufficientSets {

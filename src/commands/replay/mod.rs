@@ -1,5 +1,6 @@
 //! `interregnum replay`: repeats one run exactly, and prints its trace.
 
+mod cores;
 mod trace_printer;
 
 use crate::args::{ReplayArgs, TraceFormat};
@@ -42,6 +43,8 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> Comma
     }
     let seed = args.seed.or(loaded.scenario.seed.map(|seed| seed.0));
     let seed = seed.ok_or(format!("{path}: the file has no `seed`; name the run with --seed N"))?;
+    let system = program.registry.find(&loaded.scenario.system).ok_or(CommandError::PRINTED)?;
+    let wanted_cores = cores::wanted_cores(args, system)?;
     let monitor = ReplayMonitor {
         progress: RunProgress::new(io, 1, args.quiet || !args.steps),
         is_output_unusable: AtomicBool::new(false),
@@ -57,7 +60,9 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> Comma
             {
                 outcome = checked;
             }
-            Ok(print_result(program, args, (&loaded, &outcome), &monitor.progress, io))
+            let exit = print_result(program, args, (&loaded, &outcome), &monitor.progress, io);
+            cores::save(args, (&loaded, &outcome), wanted_cores, io)?;
+            Ok(exit)
         }
         // Nothing was wrong with the run until then.
         Ok(Err(_)) if io.is_stdout_unusable() => Ok(Exit::Passed),

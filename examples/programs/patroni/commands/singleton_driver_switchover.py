@@ -11,7 +11,7 @@ TIMEOUT_SECONDS = 10
 
 
 def switch_over() -> None:
-    url = f"http://{random.choice(['db-0', 'db-1'])}:8008"
+    url = f"http://{random.choice(['east-0', 'west-0'])}:8008"
     members = json.load(urlopen(f"{url}/cluster", timeout=TIMEOUT_SECONDS))["members"]
     leader = next(member["name"] for member in members if member["role"] == "leader")
     request = json.dumps({"leader": leader}).encode()

@@ -220,6 +220,10 @@ impl Kernel {
     }
 
     pub(super) fn end_process(&mut self, id: Pid, ending: Ending) {
+        if let Some(signal) = ending.crash_signal() {
+            self.crash_count += 1;
+            self.write_core_of_crash(id, signal);
+        }
         self.remove_all_threads(id);
         self.remove_timers(id, true);
         self.forget_async_io(id);
@@ -251,9 +255,7 @@ impl Kernel {
         {
             self.outputs.push(Output::Ended(ending));
             self.is_over = has_failed || self.processes.is_empty();
-        } else if let Ending::Killed(signal @ (SIGSEGV | SIGBUS | SIGILL | SIGFPE | SIGABRT)) =
-            ending
-        {
+        } else if let Some(signal) = ending.crash_signal() {
             self.outputs.push(Output::ChildCrashed { program, signal });
         }
         for (orphan, signal) in orphans {

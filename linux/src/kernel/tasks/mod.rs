@@ -1,5 +1,6 @@
 //! Processes and threads, with their futexes and signals.
 
+mod cores;
 pub(super) mod creation;
 pub(super) mod endings;
 pub(super) mod execution;
@@ -173,6 +174,12 @@ pub(super) fn thread_name(text: &[u8]) -> [u8; 16] {
 }
 
 impl Kernel {
+    /// Returns the processor time of the own instructions of the living processes.
+    pub(crate) fn user_time(&self) -> Span {
+        let processes = self.processes.values().filter_map(|process| process.real.as_ref());
+        processes.fold(Span::ZERO, |sum, process| sum + process.user_time())
+    }
+
     pub(super) fn finish_call(&mut self, id: Tid, result: Result<usize, Errno>) {
         let thread = self.thread_mut(id);
         thread.tracee.finish_call(result);

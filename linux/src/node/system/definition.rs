@@ -9,7 +9,7 @@ use crate::node::simulation::{REQUIRED_ROLE_PREFIX, add_programs};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{Duration, SeamTrigger};
 use interregnum_testkit::{Conventions, Frontend, Simulation};
-use interregnum_workloads::{Callers, Clients, Load, PROPERTIES, SERVED, checks};
+use interregnum_workloads::{Callers, Clients, Kind, Load, PROPERTIES, SERVED, checks};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::slice;
@@ -136,6 +136,11 @@ impl Frontend<Process> for Command {
         let kinds = system.node_kinds().iter().map(|kind| kind.nodes).collect();
         checks.push(PreferredServers::new(kinds).into_check());
         checks
+    }
+
+    /// A lock must outlive the client that holds it.
+    fn may_spare_clients(setup: &Setup<'_, ProgramsSystem>) -> bool {
+        setup.scenario.workload.contains_key("name") && setup.load.name != Kind::Lock
     }
 
     fn calm_bound(setup: &Setup<'_, ProgramsSystem>) -> Span {

@@ -57,15 +57,21 @@ pub(super) fn select(steps: &Steps<'_>, origin: &Origin<'_>) -> BTreeSet<usize> 
         *far == 0 || !is_repeated || origin.last_actions.contains(index)
     });
     candidates.retain(|index, far| *far == 0 || !steps.all[*index].is_silent());
+    let unrelated = search.requests_about_other_keys(origin);
+    candidates.retain(|index, far| *far == 0 || !unrelated.contains(index));
     // A bug may act in each step, so only its nearest step is sure to be shown.
     let bugs = (0..steps.all.len()).rev().filter(|index| steps.all[*index].has_bug());
     let mut chosen =
         BTreeSet::from_iter(bugs.min_by_key(|it| candidates.get(it).unwrap_or(&u32::MAX)));
-    let max_steps = match (steps.programs.is_empty(), origin.stall) {
-        (true, _) => MAX_STEPS,
-        (false, None) => MAX_STEPS_OF_PROGRAMS,
-        (false, Some(_)) => MAX_STEPS_OF_HANG,
-    };
+    let required = search.required_steps_of_programs(origin);
+    let max_steps = required.len() / 2
+        + match (steps.programs.is_empty(), origin.stall) {
+            (true, _) => MAX_STEPS,
+            (false, None) => MAX_STEPS_OF_PROGRAMS,
+            (false, Some(_)) => MAX_STEPS_OF_HANG,
+        };
+    candidates.retain(|index, _| !required.contains(index));
+    chosen.extend(required);
     while chosen.len() < max_steps {
         let cost = |(index, distance): (&usize, &u32)| {
             let is_evidence = *distance == 0;

@@ -2,9 +2,12 @@
 //! replacement of files, and the beginning of a hang.
 
 use super::{HOP, Origin, Search};
+use crate::failure::values::names_in;
 use interregnum_core::{Activity, FileActivity};
 use interregnum_sim::campaign::recording::LogLine;
-use std::collections::BTreeMap;
+use interregnum_sim::cluster::event::EventKind;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of last steps with a key of the failure that are near.
 const STEPS_PER_KEY: usize = 6;
@@ -13,8 +16,65 @@ const FILE_REPLACEMENTS: usize = 3;
 /// The numbers of steps before and after the beginning of a hang that are near.
 const STEPS_BEFORE_HANG: usize = 3;
 const STEPS_AFTER_HANG: usize = 8;
+/// The numbers of last steps of these kinds that are shown in any case.
+const ROLE_CHANGES: usize = 6;
+const DISTURBANCES: usize = 10;
+const RESTS: usize = 4;
 
 impl Search<'_, '_> {
+    /// Returns the latest stops, starts and changes of roles, and the longest rests during the steps of the evidence.
+    pub(super) fn required_steps_of_programs(&self, origin: &Origin<'_>) -> BTreeSet<usize> {
+        let all = &self.steps.all;
+        let latest = || (0..all.len()).rev().filter(|index| all[*index].is_of_program);
+        let changes_role = |it: &Activity| matches!(it, Activity::ChangesRole { .. });
+        let mut required = BTreeSet::new();
+        required.extend(
+            latest().filter(|index| all[*index].activities().any(changes_role)).take(ROLE_CHANGES),
+        );
+        required.extend(latest().filter(|index| all[*index].is_disturbance()).take(DISTURBANCES));
+        let mut moments = Vec::from_iter(origin.steps.iter().map(|index| all[*index].last_ns()));
+        moments.extend(origin.unserved_since_ns);
+        let mut rests = Vec::new();
+        for index in latest() {
+            for activity in all[index].activities() {
+                let Activity::Rests { length, .. } = activity else { continue };
+                // The harm of a rest often shows just after its end.
+                let reach = all[index].first().at_ns..=all[index].last_ns() + 2 * length.as_nanos();
+                if moments.iter().any(|moment| reach.contains(moment)) {
+                    rests.push((Reverse(*length), index));
+                }
+            }
+        }
+        rests.sort_unstable();
+        required.extend(rests.into_iter().take(RESTS).map(|(_, index)| index));
+        required
+    }
+
+    /// Returns the steps in which a program gets or answers a call that has no key of the failure, if other calls have one.
+    pub(super) fn requests_about_other_keys(&self, origin: &Origin<'_>) -> BTreeSet<usize> {
+        let mut unrelated = BTreeSet::new();
+        let mut has_related = false;
+        for (index, step) in self.steps.all.iter().enumerate() {
+            let mut calls =
+                step.lines.iter().filter_map(|line| self.steps.calls.get(&line.call()?)).peekable();
+            if !(step.is_of_program || step.kind == EventKind::Asked) || calls.peek().is_none() {
+                continue;
+            }
+            let mut names =
+                calls.flat_map(|call| names_in(self.steps.all[*call].first().value())).peekable();
+            // A read of a whole set has no key.
+            if names.peek().is_none() {
+                continue;
+            }
+            if names.any(|name| origin.keys.contains(&name)) {
+                has_related = true;
+            } else {
+                unrelated.insert(index);
+            }
+        }
+        if has_related { unrelated } else { BTreeSet::new() }
+    }
+
     pub(super) fn sources_of_programs(&self, origin: &Origin<'_>) -> Vec<(u32, usize)> {
         let mut sources = self.steps_with_keys(origin);
         sources.extend(self.unusual_lines(origin));

@@ -1,7 +1,7 @@
 //! Shows one run: the failure, its evidence, and how to repeat it.
 
 use super::{ShownRun, StepsLocation, footer, html_page, log, spacetime, table, timeline};
-use crate::explanation::Explanation;
+use crate::explanation::{Explanation, NodeNames};
 use crate::formatting::{
     format_count, format_number, format_time, highlight_text, observed_text, property_title,
 };
@@ -67,6 +67,7 @@ pub(super) fn article(
         Verdict::Inconclusive => "run inconclusive",
     };
     let explanation = shown.explanation.cloned().unwrap_or_else(|| Explanation::of_recording(run));
+    let names = &explanation.node_names;
     let prefix = match steps {
         StepsLocation::ThisPage { prefix, .. } => Some(prefix.as_str()),
         _ => None,
@@ -88,17 +89,17 @@ pub(super) fn article(
                 (command(&heading, &run.shrunk_command(shrunk)))
             }
             @if let Some(reduced) = &explanation.reduced {
-                (details(&reduced.run, reduced.nodes, scenario, steps))
+                (details(&reduced.run, reduced.nodes, names, scenario, steps))
                 details.original {
                     summary { "The original run" }
                     (command("To repeat it", &run.replay))
-                    (details(run, nodes, scenario, &StepsLocation::NotRecorded))
+                    (details(run, nodes, names, scenario, &StepsLocation::NotRecorded))
                 }
             } @else {
                 // Without a failure, the time line is the answer and comes first.
                 @let repeat = command("To repeat this run", &run.replay);
                 @if outcome.violation.is_some() { (repeat) }
-                (details(run, nodes, scenario, steps))
+                (details(run, nodes, names, scenario, steps))
                 @if outcome.violation.is_none() { (repeat) }
             }
         }
@@ -139,12 +140,13 @@ fn failure(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Ma
 fn details(
     run: &KeptRun,
     nodes: u8,
+    names: &NodeNames,
     scenario: Option<&ScenarioInfo>,
     steps: &StepsLocation,
 ) -> Markup {
     let outcome = &run.outcome;
     html! {
-        (timeline::figures(run, nodes))
+        (timeline::figures(run, nodes, names))
         (timeline::odds_section(outcome, &run.odds))
         (events_table(outcome))
         @if let (StepsLocation::ThisPage { prefix, traces }, Some(recording)) = (steps, &run.recording) {

@@ -81,7 +81,10 @@ pub fn explanation(style: TerminalStyle, run: &KeptRun, explanation: &Explanatio
         .map(|step| step_line(style, step, &format!("{:<width$}", name_of(step))));
     let separator = if explanation.processes.is_empty() { "" } else { "; " };
     let has_evidence = explanation.steps.iter().any(|step| step.evidence.is_some());
-    let mark = if has_evidence { "✘ evidence, " } else { "" };
+    let mut mark = if has_evidence { "✘ evidence, " } else { "" }.to_owned();
+    if explanation.steps.iter().any(|step| step.follows_gap) {
+        mark += "⋮ after steps that are left out, ";
+    }
     let heading = format!(
         "Steps ({mark}[change of state]{separator}{}):",
         style.printable(&explanation.processes)
@@ -108,7 +111,8 @@ fn step_line(style: TerminalStyle, step: &Step, process: &str) -> String {
     let mark = if step.evidence.is_some() { wrong("✘".to_owned()) } else { " ".to_owned() };
     let time = style.dim(format!("{:>8}", format_instant(step.at_ns)));
     let process = style.bold(process);
-    let mut line = format!("{mark} {time} {process} {}", style.printable(&step.what));
+    let gap = style.dim(if step.follows_gap { "⋮" } else { " " }.to_owned());
+    let mut line = format!("{mark}{gap}{time} {process} {}", style.printable(&step.what));
     if !step.change.is_empty() {
         let _ = write!(line, "  {}", style.dim(format!("[{}]", style.printable(&step.change))));
     }

@@ -221,6 +221,14 @@ impl ScenarioChecker<'_> {
     fn check_role(&mut self, path: &str, word: &str, is_whole_target: bool) {
         let Some(names) = self.names else { return };
         let roles = names.target_words;
+        // The simulator knows the sizes of the kinds, so it checks the number in a name such as `db-0`.
+        if let Some((kind, number)) = word.rsplit_once('-')
+            && is_whole_target
+            && roles.contains(&kind)
+            && number.parse::<u8>().is_ok()
+        {
+            return;
+        }
         let (role, part) = split_role_and_part(word, roles);
         if let Some(part) = part {
             self.check_part(path, part);

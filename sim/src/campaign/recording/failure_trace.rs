@@ -116,8 +116,8 @@ pub(super) struct LineSelector {
     /// True if the latest line is among the last ones, or from a time of the evidence.
     wants_latest: bool,
     is_stall: bool,
-    /// The processes that have told activities, each with its present task.
-    programs: BTreeMap<ProcessId, Option<u64>>,
+    /// The processes that have told activities, each with its present task, and true if that is a thread.
+    programs: BTreeMap<ProcessId, Option<(u64, bool)>>,
     waiting_tasks: BTreeMap<String, Vec<WaitingTask>>,
     log: LogCollector,
 }
@@ -204,8 +204,8 @@ impl Recorder for LineSelector {
 
     fn take_activity(&mut self, at_ns: u64, process: ProcessId, activity: Activity) {
         let task = self.programs.entry(process).or_default();
-        if let Activity::Switches(number) = activity {
-            *task = Some(number);
+        if let Activity::Switches(number) | Activity::RunsThread(number) = activity {
+            *task = Some((number, activity == Activity::RunsThread(number)));
             return;
         }
         if self.until_ns.is_some_and(|until_ns| at_ns > until_ns) {
@@ -230,7 +230,11 @@ impl Recorder for LineSelector {
             self.data_bytes -= data_bytes(&line.activities.remove(dropped).activity);
         }
         self.data_bytes += data_bytes(&activity);
-        line.activities.push(TracedActivity { activity, task: *task });
+        line.activities.push(TracedActivity {
+            activity,
+            task: task.map(|it| it.0),
+            is_of_thread: task.is_some_and(|it| it.1),
+        });
     }
 
     fn wants_waiting_tasks(&self) -> bool {

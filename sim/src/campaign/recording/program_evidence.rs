@@ -4,13 +4,19 @@ use crate::registry::PreparedScenario;
 use crate::run::outcome::TraceLine;
 use crate::run::panics::with_silent_panics;
 use crate::run::trace::Recorder;
-use interregnum_core::Fingerprint;
+use interregnum_core::{Fingerprint, NodeId, Span};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::{fs, io};
 
+/// The folder of a node that has its core files. Each `NAME.core` has its binary beside it as `NAME.program`.
+pub const CORES_FOLDER: &str = "cores";
+
 /// Asks a run for the evidence of its real programs, and for no lines.
-struct EvidenceRecorder<'f>(&'f Path);
+struct EvidenceRecorder<'f> {
+    folder: &'f Path,
+    cores: Option<(NodeId, Span)>,
+}
 
 impl Recorder for EvidenceRecorder<'_> {
     fn wants(&mut self, _: u64, _: u64, _: Fingerprint) -> bool {
@@ -20,7 +26,11 @@ impl Recorder for EvidenceRecorder<'_> {
     fn take(&mut self, _: TraceLine) {}
 
     fn evidence_folder(&self) -> Option<&Path> {
-        Some(self.0)
+        Some(self.folder)
+    }
+
+    fn wanted_cores(&self) -> Option<(NodeId, Span)> {
+        self.cores
     }
 }
 
@@ -33,11 +43,24 @@ pub fn save_program_evidence(
     seed: u64,
     folder: &Path,
 ) -> io::Result<()> {
+    save_evidence_with_cores(prepared, seed, folder, None)
+}
+
+/// Like [`save_program_evidence`]. `cores` names a node whose processes are also saved as core files, and the time for that.
+///
+/// # Errors
+/// Fails if the folder cannot be created.
+pub fn save_evidence_with_cores(
+    prepared: &dyn PreparedScenario,
+    seed: u64,
+    folder: &Path,
+    cores: Option<(NodeId, Span)>,
+) -> io::Result<()> {
     // Logs of an earlier run would mix with the new ones.
     let _ = fs::remove_dir_all(folder);
     fs::create_dir_all(folder)?;
     // A run that was refused is refused again, after it has saved everything.
-    let run = AssertUnwindSafe(|| prepared.trace(seed, &mut EvidenceRecorder(folder)));
+    let run = AssertUnwindSafe(|| prepared.trace(seed, &mut EvidenceRecorder { folder, cores }));
     let _ = with_silent_panics(|| catch_unwind(run));
     Ok(())
 }

@@ -1,17 +1,17 @@
 //! Collects the logs of all programs of a run in one time line, with the faults and the calls of clients.
 
-use super::repeat_run;
-use crate::campaign::run_once;
 use crate::cluster::event::EventKind;
 use crate::registry::PreparedScenario;
 use crate::run::monitor::Monitor;
 use crate::run::outcome::{Observed, TraceLine};
+use crate::run::panics::with_silent_panics;
 use crate::run::trace::Recorder;
 use crate::run::traced::TracedEvent;
 use interregnum_core::{Activity, Fingerprint, LogLevel, ProcessId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, VecDeque};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// The number of last entries that are kept, and of the warnings and faults before them. A page with these opens at once.
 const LAST_ENTRIES: usize = 4_000;
@@ -185,14 +185,23 @@ pub fn usual_log_patterns(
     seed: u64,
     monitor: &dyn Monitor,
 ) -> Option<BTreeSet<String>> {
-    let seeds = (1..=MAX_COMPARED_SEEDS).map(|count| seed.wrapping_add(count));
-    let passes = |seed: &u64| {
-        let outcome = run_once(prepared, *seed, monitor);
-        matches!(outcome, Ok(Some(outcome)) if outcome.observed == Observed::Held)
-    };
-    let mut usual = None;
-    for seed in seeds.filter(passes).take(COMPARED_RUNS) {
-        repeat_run(prepared, seed, &mut Patterns(usual.get_or_insert_default()), monitor).ok()?;
+    let mut usual = None::<BTreeSet<String>>;
+    let mut passed_count = 0;
+    for count in 1..=MAX_COMPARED_SEEDS {
+        let mut patterns = BTreeSet::new();
+        let run = || {
+            prepared.trace_until(seed.wrapping_add(count), &mut Patterns(&mut patterns), monitor)
+        };
+        let Ok(outcome) = with_silent_panics(|| catch_unwind(AssertUnwindSafe(run))) else {
+            continue;
+        };
+        if outcome.ok()?.observed == Observed::Held {
+            usual.get_or_insert_default().extend(patterns);
+            passed_count += 1;
+        }
+        if passed_count == COMPARED_RUNS {
+            break;
+        }
     }
     usual
 }

@@ -5,12 +5,14 @@
 //! scenarios that fail with many seeds, from which the next step is easy.
 
 use super::losses::shrink_losses;
+use super::programs::with_host_names;
 use super::runs_ahead::RunsAhead;
 use super::steps::{self, Steps};
 use super::{Effort, FailingRun, Reduction, Size, faults_and_events};
 use crate::campaign::recording::repeat_run;
 use crate::campaign::run_once;
 use crate::campaign::signature::without_values;
+use crate::check::common::SYSTEM_CALLS;
 use crate::registry::{AnySystem, is_valid};
 use crate::run::monitor::Monitor;
 use crate::run::outcome::{Observed, Outcome};
@@ -33,6 +35,18 @@ const MANY_FAULTS: u64 = 4;
 const GAINING_RUNS: u32 = 500;
 /// The time that it takes to prepare a scenario or to start a run, in events.
 const START_EVENTS: u64 = 150;
+/// A limit on runs is counted in system calls, so that short runs of real programs get more attempts. This many calls take about
+/// three seconds, and count as one run. So does any run of another system.
+const CALLS_PER_RUN: u64 = 100_000;
+/// The cost of a run of real programs beside its calls.
+const START_CALLS: u64 = 10_000;
+/// The random steps in a row that may fail to gain, for real programs with few faults.
+const PATIENCE_OF_PROGRAMS: u64 = 10;
+
+fn work_of(outcome: Option<&Outcome>) -> u64 {
+    let calls = outcome.and_then(|outcome| outcome.counts.get(SYSTEM_CALLS));
+    calls.map_or(CALLS_PER_RUN, |calls| START_CALLS + calls)
+}
 
 /// Returns the highest cost that is about as good as that of `run`.
 fn similar_cost(run: &FailingRun) -> u64 {
@@ -40,9 +54,10 @@ fn similar_cost(run: &FailingRun) -> u64 {
 }
 
 /// Returns the number of steps in a row that may fail to gain. The larger the run, the more there is to gain.
-fn patience(best: &FailingRun) -> u64 {
+fn patience(best: &FailingRun, system: &dyn AnySystem) -> u64 {
     let factor = if best.size().faults > MANY_FAULTS { 8 } else { 1 };
-    factor * (best.cost() / 4).min(400)
+    factor
+        * (best.cost() / 4).min(if system.has_real_programs() { PATIENCE_OF_PROGRAMS } else { 400 })
 }
 
 /// Returns what identifies a failure, like its signature: the property, the wording, and if claims contradict the
@@ -91,8 +106,10 @@ pub(super) struct Search<'s> {
     max_runs: Option<u32>,
     events_left: u64,
     spent_events: u64,
-    /// The value of `run_count` at which the present phase ends, if the system limits the runs.
-    run_limit: Option<u32>,
+    /// The cost of the runs so far, in system calls.
+    work: u64,
+    /// The value of `work` at which the present phase ends, if the system limits the runs.
+    work_limit: Option<u64>,
     /// The value of `max_events` for 100 delivered events. That limit also counts others, such as cancelled timers.
     limit_percent: u64,
     pub(super) run_count: u32,
@@ -122,7 +139,8 @@ impl<'s> Search<'s> {
             max_runs: max_runs.map(|runs| effort.of_runs(runs)),
             events_left: 0,
             spent_events: 0,
-            run_limit: None,
+            work: 0,
+            work_limit: None,
             limit_percent: if system.has_real_programs() { LIMIT_PERCENT_OF_PROGRAMS } else { 200 },
             run_count: 0,
             is_cut_short: false,
@@ -139,15 +157,15 @@ impl<'s> Search<'s> {
         self.events_left = self.events_left.saturating_sub(events);
         self.spent_events = self.spent_events.saturating_add(events);
         let (spent, all) = match self.max_runs {
-            Some(runs) => (self.run_count.into(), runs.into()),
+            Some(runs) => (self.work, u64::from(runs) * CALLS_PER_RUN),
             None => (self.spent_events, self.budget(SEARCH_EVENTS + STEP_EVENTS + FINAL_EVENTS)),
         };
         self.monitor.spent_on_reduction((spent.saturating_mul(100) / all.max(1)).min(100));
     }
 
-    fn is_over(&self) -> bool {
+    pub(super) fn is_over(&self) -> bool {
         self.events_left == 0
-            || self.run_limit.is_some_and(|limit| self.run_count >= limit)
+            || self.work_limit.is_some_and(|limit| self.work >= limit)
             || self.monitor.is_cancelled()
     }
 
@@ -161,13 +179,22 @@ impl<'s> Search<'s> {
         self.original_size = first.size();
         self.smallest.get_or_insert_with(|| first.clone());
         let max_runs = self.max_runs;
-        self.run_limit = max_runs.map(|runs| runs * 2 / 3);
-        let mut start = first;
-        if self.system.has_operating_system() {
-            start = self.cut_ends(start);
+        let max_work = max_runs.map(|runs| u64::from(runs) * CALLS_PER_RUN);
+        self.work_limit = max_work.map(|work| work * 5 / 6);
+        let mut start = first.clone();
+        if self.system.has_real_programs() {
+            self.events_left = self.budget(STEP_EVENTS);
+            start = self.drop_faults_of_programs(start);
+        } else {
+            if self.system.has_operating_system() {
+                start = self.cut_ends(start);
+            }
+            start = if max_runs.is_some() {
+                self.drop_faults(start, &|it| it)
+            } else {
+                self.search_again(start)
+            };
         }
-        let start =
-            if max_runs.is_some() { self.drop_faults(start) } else { self.search_again(start) };
         let (mut best, mut similar) = self.take_steps(start);
         self.stays_small = true;
         if is_larger(&best.outcome, self.failed) {
@@ -177,7 +204,7 @@ impl<'s> Search<'s> {
         // With few runs, the steps always end early.
         self.is_cut_short &= max_runs.is_none() || best.size().faults > MANY_FAULTS;
         self.events_left = self.budget(FINAL_EVENTS);
-        self.run_limit = max_runs;
+        self.work_limit = max_work;
         // Neither more failing seeds nor fewer details are worth more events than the original has.
         let events = best.size().events.max(self.original_size.events);
         let max_cost = similar_cost(&best).min(Size { events, ..best.size() }.cost());
@@ -185,10 +212,22 @@ impl<'s> Search<'s> {
         let best = self.most_often_failing(best, similar);
         let best = self.simplify(best, max_cost);
         let loses_power = |fault: &Fault| fault.power_loss.is_some() || fault.torn_write.is_some();
-        if self.system.has_real_programs() && best.scenario.faults.iter().any(loses_power) {
-            return Some(shrink_losses(self, best));
+        if !self.system.has_real_programs() {
+            return Some(best);
         }
-        Some(best)
+        let best = if best.scenario.faults.iter().any(loses_power) {
+            shrink_losses(self, best)
+        } else {
+            best
+        };
+        // The candidates were not confirmed on the way.
+        let named = with_host_names(&best.scenario, &self.system.node_kinds());
+        for scenario in named.into_iter().chain([best.scenario.clone()]) {
+            if let Some(outcome) = self.fail_again(&scenario, &best) {
+                return Some(FailingRun { scenario, outcome });
+            }
+        }
+        Some(if self.monitor.is_cancelled() { best } else { first })
     }
 
     /// Runs a scenario with the seed of `like`, whatever the budget. Returns its outcome if it fails like the original.
@@ -202,6 +241,7 @@ impl<'s> Search<'s> {
     /// Makes a run again for a recorder.
     pub(super) fn repeat(&mut self, run: &FailingRun, recorder: &mut dyn Recorder) {
         self.run_count += 1;
+        self.work += work_of(Some(&run.outcome));
         if let Ok(prepared) = self.system.prepare(&run.scenario) {
             _ = repeat_run(&*prepared, run.outcome.seed, recorder, self.monitor);
         }
@@ -225,7 +265,7 @@ impl<'s> Search<'s> {
     }
 
     /// Returns the first of the candidates that fails and is not much larger than `best`, after its index.
-    fn try_in_order(
+    pub(super) fn try_in_order(
         &mut self,
         candidates: &[Scenario],
         best: &FailingRun,
@@ -258,7 +298,12 @@ impl<'s> Search<'s> {
     }
 
     /// Removes halves of the faults, then quarters and so on. With few runs, that gains more than new faults or seeds do.
-    fn drop_faults(&mut self, mut best: FailingRun) -> FailingRun {
+    /// `vary` gets each candidate before its run.
+    pub(super) fn drop_faults(
+        &mut self,
+        mut best: FailingRun,
+        vary: &dyn Fn(Scenario) -> Scenario,
+    ) -> FailingRun {
         self.events_left = self.budget(STEP_EVENTS);
         let mut count = best.scenario.faults.len();
         while count > 1 {
@@ -269,7 +314,7 @@ impl<'s> Search<'s> {
                 let without_part = |first: &usize| {
                     let mut fewer = best.scenario.clone();
                     fewer.faults.drain(*first..fewer.faults.len().min(first + count));
-                    fewer
+                    vary(fewer)
                 };
                 let candidates = Vec::from_iter(firsts.iter().map(without_part));
                 let Some((index, found)) = self.try_in_order(&candidates, &best, 1) else { break };
@@ -314,7 +359,7 @@ impl<'s> Search<'s> {
         let mut cost_at_gain = best.cost();
         let mut runs_at_gain = self.run_count;
         let mut idle_steps = 0;
-        while idle_steps < self.effort.of(patience(&best)) {
+        while idle_steps < self.effort.of(patience(&best, self.system)) {
             if self.is_over() {
                 self.is_cut_short = self.run_count - runs_at_gain < GAINING_RUNS
                     || best.size().faults > MANY_FAULTS;
@@ -324,7 +369,7 @@ impl<'s> Search<'s> {
             idle_steps += 1;
             // A long run with many faults rarely fails after any change, so other faults may be the faster way.
             let is_stuck =
-                best.size().faults > MANY_FAULTS && idle_steps > 5 && self.run_limit.is_none();
+                best.size().faults > MANY_FAULTS && idle_steps > 5 && self.work_limit.is_none();
             if self.max_runs.is_some() {
                 let mut later_steps = self.steps.clone();
                 let later = (0..MAX_STEPS_AHEAD).filter_map(|_| later_steps.random_step(&current));
@@ -425,7 +470,7 @@ impl<'s> Search<'s> {
     ) -> Option<FailingRun> {
         let mut seeds = vec![from.outcome.seed];
         let events = from.size().events + Size::BASE_EVENTS;
-        if !steps::needs_its_seed(&candidate) && self.run_limit.is_none() {
+        if !steps::needs_its_seed(&candidate) && self.work_limit.is_none() {
             seeds.extend(self.steps.seeds((3000 * count / events).clamp(1, count)));
         }
         let max_events = max_events_of(&candidate, from, max_cost);
@@ -433,7 +478,13 @@ impl<'s> Search<'s> {
         let is_small =
             |outcome: &Outcome| Size::of(&candidate, outcome).is_within(max_cost, original);
         let outcome = self.find_failure(&candidate, max_events, &seeds, is_small)?;
-        self.confirm(candidate, &outcome)
+        if !self.system.has_real_programs() {
+            return self.confirm(candidate, &outcome);
+        }
+        // A second run would wait out the whole recovery again.
+        let mut scenario = candidate;
+        self.steps.end_at_failure(&mut scenario, &outcome);
+        Some(self.keep(FailingRun { scenario, outcome }))
     }
 
     /// Removes all from `scenario` that comes after the failure in `outcome`, and runs it again without a limit.
@@ -443,7 +494,11 @@ impl<'s> Search<'s> {
         self.steps.end_at_failure(&mut scenario, outcome);
         let is_as_small = |again: &Outcome| Size::of(&scenario, again).cost() <= cost;
         let outcome = self.find_failure(&scenario, u64::MAX, &[outcome.seed], is_as_small)?;
-        let run = FailingRun { scenario, outcome };
+        Some(self.keep(FailingRun { scenario, outcome }))
+    }
+
+    /// Remembers a run if it is the smallest so far.
+    fn keep(&mut self, run: FailingRun) -> FailingRun {
         if !is_larger(&run.outcome, self.failed)
             && self.smallest.as_ref().is_none_or(|it| run.cost() < it.cost())
         {
@@ -451,7 +506,7 @@ impl<'s> Search<'s> {
             self.monitor.reduced_to(faults, events);
             self.smallest = Some(run.clone());
         }
-        Some(run)
+        run
     }
 
     /// Runs these seeds, each for a little more than `max_events`. Returns the first outcome that fails like the original
@@ -475,6 +530,7 @@ impl<'s> Search<'s> {
             let known = self.runs_ahead.take(&limited, seed);
             let outcome =
                 known.unwrap_or_else(|| run_once(&*prepared, seed, self.monitor).ok().flatten());
+            self.work += work_of(outcome.as_ref());
             // A check or the workload may panic at any time before the limit.
             let events = outcome.as_ref().map_or(limited.max_events, |outcome| outcome.events);
             self.spend(events + START_EVENTS + 10 * fault_count);

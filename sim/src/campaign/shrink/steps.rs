@@ -35,6 +35,8 @@ impl<'s> Steps<'s> {
             rng: SeededRng::new(seed, RandomSource::Plan),
             default_workload: fields
                 .filter(|(name, _)| !original.workload.contains_key(*name))
+                // The file of the programs counts their clients.
+                .filter(|(name, _)| *name != "clients" || !system.has_real_programs())
                 .map(|(name, field)| (name.clone(), field["default"].clone()))
                 .collect(),
             original,
@@ -308,15 +310,18 @@ impl<'s> Steps<'s> {
 /// Returns the scenario with only its first 0, 1, 2, 4 or more faults, and the calm phase in place of the next one. A hang that
 /// has begun by then still occurs.
 pub(super) fn with_first_faults(run: &FailingRun) -> Vec<Scenario> {
-    let faults = &run.scenario.faults;
-    let mut candidates = Vec::new();
-    for count in [0].into_iter().chain(powers_of_two()).take_while(|count| *count < faults.len()) {
-        let mut scenario = run.scenario.clone();
-        scenario.faults.truncate(count);
-        scenario.duration = Some(Duration(faults[count].at.0.max(last_start(&scenario) + MILLI)));
-        candidates.push(scenario);
-    }
-    candidates
+    let counts = [0].into_iter().chain(powers_of_two());
+    let counts = counts.take_while(|count| *count < run.scenario.faults.len());
+    counts.map(|count| with_first(&run.scenario, count)).collect()
+}
+
+/// `count` must be below the number of faults.
+pub(super) fn with_first(original: &Scenario, count: usize) -> Scenario {
+    let mut scenario = original.clone();
+    scenario.faults.truncate(count);
+    scenario.duration =
+        Some(Duration(original.faults[count].at.0.max(last_start(&scenario) + MILLI)));
+    scenario
 }
 
 /// Returns the scenario with only its last 1, 2, 4 or more faults, and with little time before them. The shortest comes first.
@@ -448,7 +453,7 @@ fn rounded(time: Span) -> Span {
 }
 
 /// Moves all times of the scenario. `new_time` must keep their order. Faults that then end at the start are removed.
-fn change_times(scenario: &mut Scenario, new_time: impl Fn(Span) -> Span) {
+pub(super) fn change_times(scenario: &mut Scenario, new_time: impl Fn(Span) -> Span) {
     scenario.faults.retain_mut(|fault| {
         let start = new_time(fault.at.0);
         let end = new_time(end_of(fault));

@@ -64,14 +64,15 @@ impl FaultReport<'_> {
 
     /// Returns the faults in the order in which they began.
     pub(in crate::run) fn begun(&self) -> Vec<TracedFault> {
-        let faults = self.fault_states.iter().zip(&self.plan.faults);
-        let mut begun = Vec::from_iter(faults.filter_map(|(state, planned)| {
+        let faults = self.fault_states.iter().zip(&self.plan.faults).zip(self.effects);
+        let mut begun = Vec::from_iter(faults.filter_map(|((state, planned), effects)| {
             Some(TracedFault {
                 at_ns: state.began_at?.0,
                 ended_at_ns: state.ended_at.map(|at| at.0),
                 nodes: state.affected.nodes,
                 fault: (*planned.fault).clone(),
                 change: planned.change.clone(),
+                has_effect: effects.count > 0,
                 whom: (self.describe)(&state.affected),
             })
         }));

@@ -9,6 +9,7 @@ use crate::run::plan::random_nodes;
 use crate::run::timeline::LinkEnds;
 use crate::run::view::RunView;
 use crate::scenario::{FileTarget, Target, split_role_and_part};
+use crate::system::NodeKind;
 use interregnum_core::{NodeId, NodeSet, ProcessId};
 
 /// The processes, nodes and links that a fault hits. A shared disk is a node without processes.
@@ -78,6 +79,11 @@ impl RunView<'_> {
             Target::Node { node, part: None } => [NodeId(*node)].into_iter().collect(),
             Target::Node { node, part: Some(part) } => {
                 return self.process_of_part(NodeId(*node), part);
+            }
+            Target::Named(name)
+                if let Some(node) = NodeKind::node_named(&self.system.node_kinds(), name) =>
+            {
+                [node].into_iter().collect()
             }
             Target::Named(role) => {
                 return self.expand_to_nodes(role, self.processes_in_role(role, None));

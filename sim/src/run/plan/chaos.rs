@@ -8,7 +8,7 @@ use super::fault_generator::FaultGenerator;
 use super::kind_options::{is_left_to_episodes, is_untolerated};
 use super::stable_period::StablePeriod;
 use super::stopped_nodes::tolerated_stops;
-use super::{FaultList, THIRD_PPM, commands, episodes, hung_disks};
+use super::{FaultList, THIRD_PPM, commands, episodes, hung_disks, spared_clients};
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::scenario::{Chaos, ChaosKind, ChaosLimits, Duration, MemberChange, NamedKind, Ratio};
 use interregnum_core::Span;
@@ -94,6 +94,9 @@ pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64)
     if cluster.allows_named(NamedKind::ThreadRests) {
         generated.add_rests(cluster, seed);
     }
+    if cluster.may_spare_clients {
+        generated.spare_clients(cluster, seed);
+    }
     if cluster.random_changes > 0 {
         generated.add_changes(chaos, cluster, plan_rng);
     }
@@ -174,6 +177,16 @@ impl RandomFaults {
             self.options.push(("faults beside rests".to_owned(), "only a tenth".to_owned()));
         }
         self.faults.extend(episodes::programs::random_rests(cluster, rng));
+    }
+
+    fn spare_clients(&mut self, cluster: &ClusterInfo<'_>, seed: u64) {
+        let mut rng = SeededRng::new(seed, RandomSource::Chaos(u8::MAX - 5));
+        // Beside a single server, the client may be the subject of the test, such as an embedded database.
+        let share = if cluster.program_nodes.len() > 1 { 875_000 } else { 250_000 };
+        if rng.chance(Ratio::ppm(share)) {
+            spared_clients::stop_only(cluster.program_nodes, &mut self.faults, &mut rng);
+            self.options.push(("crashes of clients".to_owned(), "off".to_owned()));
+        }
     }
 
     /// Delays the faults of most runs. A real server is often ready before its first election, and faults need data to destroy.

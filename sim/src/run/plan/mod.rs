@@ -12,6 +12,7 @@
 //! | `failover` | the trial that measures the time which real servers need for an election |
 //! | `hung_disks` | disks that fail just before the calm phase |
 //! | `stopped_nodes`, `damage_budget` | limit faults and damage to those that the system claims to survive |
+//! | `spared_clients` | keeps the faults of most seeds from stopping client programs |
 //! | `stable_period` | inserts a period without changes, in which liveness can be judged |
 //!
 //! Random faults have the same form as faults in a scenario file, so [`Plan::explicit`] can write the plan as a
@@ -29,6 +30,7 @@ pub(crate) mod failover;
 mod fault_generator;
 mod hung_disks;
 mod kind_options;
+mod spared_clients;
 mod stable_period;
 mod stopped_nodes;
 

@@ -30,10 +30,11 @@ pub(super) struct Row<'r> {
 
 pub(super) fn draw(rows: &[Row<'_>], names: &NodeNames) -> Markup {
     let lanes = lanes(rows);
-    let name_of = |row: &Row<'_>| match row.lane.unwrap_or("") {
+    let name_of_lane = |lane: &str| match lane {
         lane if lane.starts_with("client-") => lane.replace("client-", "c"),
         lane => names.of_process(lane).to_owned(),
     };
+    let name_of = |row: &Row<'_>| name_of_lane(row.lane.unwrap_or(""));
     let name_chars = rows.iter().map(|row| name_of(row).chars().count()).fold(6, usize::max);
     let x_of = |name: Option<&str>| {
         lanes
@@ -43,7 +44,7 @@ pub(super) fn draw(rows: &[Row<'_>], names: &NodeNames) -> Markup {
     };
     html! {
         div.scroll { div.steps style={ "--lanes:" (lanes.len() * LANE_WIDTH) "px;--name:" (name_chars) "ch" } {
-            div.names aria-hidden="true" { @for lane in &lanes { span { (lane.replace("client-", "c")) } } }
+            div.names.long[!names.is_empty()] aria-hidden="true" { @for lane in &lanes { span { (name_of_lane(lane)) } } }
             @for (index, row) in rows.iter().enumerate() {
                 div.step.evidence[row.is_evidence] id=(row.anchor) style={ "grid-row:" (index + 2) } {
                     a.n href={ "#" (row.anchor) } { (row.time) }

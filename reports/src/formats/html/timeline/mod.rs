@@ -11,6 +11,7 @@ mod periods;
 mod waits;
 
 use crate::KeptRun;
+use crate::explanation::NodeNames;
 use crate::formats::bars::figure::Figure;
 use crate::formatting::{format_number, format_time};
 pub(super) use course::figure as course_figure;
@@ -20,7 +21,7 @@ pub(super) use odds::odds_section;
 use periods::Periods;
 
 /// Draws the whole run and, if it failed, the time around the failure.
-pub(super) fn figures(run: &KeptRun, nodes: u8) -> Markup {
+pub(super) fn figures(run: &KeptRun, nodes: u8, names: &NodeNames) -> Markup {
     let outcome = &run.outcome;
     let last_highlight = outcome.highlights.iter().map(|event| event.at_ns).max();
     let end = outcome.virtual_ns.max(last_highlight.unwrap_or(0)).max(1);
@@ -35,7 +36,7 @@ pub(super) fn figures(run: &KeptRun, nodes: u8) -> Markup {
         let mut figure = Figure::new(from, to);
         periods.add_phases(&mut figure);
         periods.add_faults(&mut figure, true);
-        periods.add_nodes(&mut figure, nodes);
+        periods.add_nodes(&mut figure, nodes, names);
         outages::add_row(&mut figure, &outcome.latency);
         waits::add_to(&mut figure, outcome);
         let caption = html! { b { (name) } ", " (format_time(from)) " to " (format_time(to)) };

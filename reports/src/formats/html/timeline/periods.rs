@@ -1,9 +1,11 @@
 //! Collects the periods of a run in which faults and conditions of nodes lasted, and adds them to figures.
 
 use crate::KeptRun;
+use crate::explanation::NodeNames;
 use crate::formats::bars::chart::{BAD, DOWN, FAULT, GOOD, PAUSE, RULE};
 use crate::formats::bars::figure::{Figure, Paint, Span};
 use crate::formats::bars::{Bar, BarChart};
+use interregnum_core::NodeId;
 use interregnum_sim::check::HighlightKind;
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::stored_text::{TimeLineRow as Row, fault_number};
@@ -137,12 +139,13 @@ impl<'r> Periods<'r> {
     }
 
     /// Adds a lane for each node. If there are many, the lanes are thin and only some have a name.
-    pub(super) fn add_nodes(&self, figure: &mut Figure<'r>, count: u32) {
+    pub(super) fn add_nodes(&self, figure: &mut Figure<'r>, count: u32, names: &NodeNames) {
         let height = (3_600 / count.max(1)).clamp(24, 200);
         let named_step = BAND_HEIGHT.div_ceil(height).next_power_of_two();
         figure.add_band("", 70, Vec::new());
         for (node, id) in (0..count).zip(0..=u8::MAX) {
-            let name = if node % named_step == 0 { format!("n{node}") } else { String::new() };
+            let name =
+                if node % named_step == 0 { names.of_node(NodeId(id)) } else { String::new() };
             // Later ones cover earlier ones.
             let mut spans = Vec::from_iter(self.spans(&Row::Leads(id), Paint::new("leads", RULE)));
             spans.extend(self.spans(&Row::Down(id), STOPPED));

@@ -12,7 +12,7 @@ fn page_of(change: impl FnOnce(&mut Outcome)) -> String {
     run.virtual_ns = 10 * SECOND;
     run.highlights = faults(0);
     change(&mut run);
-    figures(&test_data::summary("t", 1, &[run]).kept[0], 3).into_string()
+    figures(&test_data::summary("t", 1, &[run]).kept[0], 3, &NodeNames::default()).into_string()
 }
 
 /// Returns the part of a page that shows this curve.

@@ -3,9 +3,10 @@
 //! Faults wait for a change of a role where they can. Otherwise their lengths follow from the measured time of a
 //! failover. The clients are nodes of their own, so a server can lose its peers and keep its clients.
 
-use super::kinds::SYNCED;
+use super::files::failing_disk;
+use super::kinds::{SYNCED, UNSYNCED};
 use super::script::{Script, only, when, when_at};
-use crate::scenario::{Fault, SeamSide, SeamTrigger, Target};
+use crate::scenario::{ChaosKind, Fault, SeamSide, SeamTrigger, Target};
 use interregnum_core::Span;
 
 fn holder_of(role: &str) -> Target {
@@ -95,6 +96,35 @@ pub(super) fn leaders_in_turn(script: &mut Script<'_>) {
         script.add(fault, length + round_trip);
         script.wait(length);
     }
+}
+
+/// A bare majority commits while one of its disks is slow or fails. That node loses power, and then forms a majority with those
+/// that were absent. It is `handover` with the times and the odds that real servers need, which get few episodes in a run.
+pub(super) fn lost_acknowledgements(script: &mut Script<'_>) {
+    let mut others = Vec::from_iter(script.cluster.program_nodes.iter().map(|node| node.0));
+    script.rng.shuffle(&mut others);
+    let Some(node) = others.pop() else { return };
+    let absent = Target::Nodes(others.split_off(others.len() / 2));
+    let witnesses = Target::Nodes(others);
+    // The leader may be among the absent nodes.
+    let before = script.election();
+    let within = script.short().times(2).max(Span::millis(500));
+    script.add(Fault::crash(absent), before + within);
+    script.wait(before);
+    if script.cluster.allows(ChaosKind::DiskError) && script.percent(25) {
+        let error = failing_disk(script, node).once();
+        script.add(error, within);
+        script.wait(within.mul_div_floor(1, 2));
+    }
+    // Requests then arrive during a sync.
+    let extra = script.rng.log_uniform(Span::millis(20), Span::millis(150));
+    script.add(Fault::slow_disk(node.into(), extra), within);
+    let nth = 1 + script.up_to(3);
+    let stop = script.power_loss(node.into());
+    let after = within + script.election() + script.election();
+    script.add(when_at(node, Fault::crash(witnesses), UNSYNCED, nth, within), after);
+    script.add_brief(when(stop, UNSYNCED, nth, within));
+    script.wait(after);
 }
 
 fn depose(script: &mut Script<'_>, leader: Target) -> Fault {

@@ -100,7 +100,7 @@ fn power_failure_in_recovery(script: &mut Script<'_>, node: u8, within: Span) {
 }
 
 /// Returns a fault that fails writes or syncs of a node.
-fn failing_disk(script: &mut Script<'_>, node: u8) -> Fault {
+pub(super) fn failing_disk(script: &mut Script<'_>, node: u8) -> Fault {
     let is_full = !script.cluster.allows(ChaosKind::DiskError) || script.percent(30);
     if is_full && script.cluster.allows(ChaosKind::FullDisk) {
         return Fault::full_disk(node.into());

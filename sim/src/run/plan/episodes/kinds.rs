@@ -38,8 +38,7 @@ pub(super) fn handover(script: &mut Script<'_>) {
         let hold = script.hold(node.into(), Span::ZERO, spread);
         script.add(hold, before);
     }
-    // Real servers get fewer episodes in a run, and their requests seldom meet a fast sync.
-    if script.percent(if script.cluster.has_programs() { 60 } else { 30 }) {
+    if script.percent(30) {
         let extra = script.short();
         script.add(Fault::slow_disk(node.into(), extra), before);
     }
@@ -80,10 +79,6 @@ fn restart(script: &mut Script<'_>, node: u8, within: Span) -> u32 {
     let unsynced = script.at_disk(UNSYNCED);
     let synced = script.at_disk(SYNCED);
     let stop = match script.up_to(100) {
-        // A real server that syncs in batches may have acknowledged a write that only its next sync covers.
-        _ if script.cluster.has_programs() && script.percent(40) => {
-            when(power_loss, unsynced, script.up_to(3), within)
-        }
         // The node may have promised something without any write.
         _ if script.cluster.has_output_seams() && script.percent(25) => {
             when(script.stop(node.into()), script.output(), script.up_to(3), within)

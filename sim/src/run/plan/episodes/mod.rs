@@ -58,7 +58,7 @@ const OUTPUT_EPISODES: [Episode; 5] = [
 ];
 /// These are for three or more real servers. All but the first two need a role.
 const ELECTION_EPISODES: [Episode; 5] = [
-    ("restarts between two quorums", 9, ChaosKind::Partition, kinds::handover),
+    ("lost acknowledgements", 14, ChaosKind::PowerLoss, elections::lost_acknowledgements),
     ("rival candidates", 6, ChaosKind::Crash, elections::rival_candidates),
     ("stale leaders", 14, ChaosKind::Partition, elections::stale_leader),
     ("short terms", 18, ChaosKind::Crash, elections::short_terms),
@@ -223,6 +223,7 @@ mod tests {
             has_exact_kinds: false,
             program_nodes: NodeSet::EMPTY,
             commands: Vec::new(),
+            may_spare_clients: false,
             parts: &["main", "proxy"],
             seams: vec!["send", "reply"],
             tolerance: Tolerance::of(ChaosKind::ALL),

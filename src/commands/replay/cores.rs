@@ -1,0 +1,97 @@
+//! Saves the logs, files and core files of real programs for a replay, and prints the commands that open the cores.
+
+use crate::args::ReplayArgs;
+use crate::exit::CommandError;
+use crate::io::Io;
+use crate::output::node_folders::replace_folder;
+use interregnum_core::{NodeId, Span};
+use interregnum_reports::shell_quoted;
+use interregnum_sim::campaign::recording::{CORES_FOLDER, save_evidence_with_cores};
+use interregnum_sim::check::common::PROCESS_CRASHES;
+use interregnum_sim::registry::{AnySystem, LoadedScenario};
+use interregnum_sim::run::outcome::Outcome;
+use interregnum_sim::scenario::{Duration, suggest_name};
+use interregnum_sim::system::NodeKind;
+use std::path::{Path, PathBuf};
+
+/// Reads `--core`, and refuses it and `--out` for other systems than real programs.
+pub(super) fn wanted_cores(
+    args: &ReplayArgs,
+    system: &dyn AnySystem,
+) -> Result<Option<(NodeId, Span)>, String> {
+    if (args.core.is_some() || args.out.is_some()) && !system.has_real_programs() {
+        return Err("`--core` and `--out` are for real programs".to_owned());
+    }
+    let Some(text) = &args.core else { return Ok(None) };
+    let expected = || {
+        format!(
+            "`--core` got `{}`, expected a node and a time such as db-0@3.5s",
+            text.escape_debug()
+        )
+    };
+    let (host, time) = text.split_once('@').ok_or_else(expected)?;
+    let Duration(at) = time.parse().map_err(|_| expected())?;
+    let hosts = NodeKind::host_names(&system.node_kinds());
+    if let Some((node, _)) =
+        hosts.iter().find(|(node, name)| name == host || node.to_string() == host)
+    {
+        return Ok(Some((*node, at)));
+    }
+    let help = suggest_name(host, "the nodes", hosts.iter().map(|(_, name)| name.as_str()));
+    Err(format!("there is no node `{}`; {}", host.escape_debug(), help.unwrap_or_default()))
+}
+
+/// Makes the run once more, if the options ask for files or a process has crashed.
+pub(super) fn save(
+    args: &ReplayArgs,
+    (loaded, outcome): (&LoadedScenario, &Outcome),
+    cores: Option<(NodeId, Span)>,
+    io: &mut Io,
+) -> Result<(), CommandError> {
+    let has_crashed = outcome.counts.contains_key(PROCESS_CRASHES);
+    if args.out.is_none() && cores.is_none() && !has_crashed {
+        return Ok(());
+    }
+    let parent = match &args.out {
+        Some(folder) => folder.clone(),
+        None => tempfile::Builder::new()
+            .prefix("interregnum-")
+            .tempdir()
+            .map_err(|error| format!("no temporary folder can be made: {error}; use `--out`"))?
+            .keep(),
+    };
+    // Saving replaces a whole folder, and that of `--out` may have other files.
+    let write =
+        |folder: &Path| save_evidence_with_cores(&*loaded.prepared, outcome.seed, folder, cores);
+    let folder = replace_folder(parent.join(format!("nodes-{:#x}", outcome.seed)), write)?;
+    io.print_note(&format!("the logs and files of the nodes are in {}\n", shell_quoted(&folder)));
+    let found = cores_in(&folder);
+    for core in &found {
+        let program = core.with_extension("program");
+        io.print_note(&format!("gdb {} {}\n", shell_quoted(&program), shell_quoted(core)));
+    }
+    if let Some((_, at)) = cores {
+        let ending = format!("-at-{}ms.core", at.as_nanos() / 1_000_000);
+        if !found.iter().any(|core| core.to_string_lossy().ends_with(&ending)) {
+            let end = Span::nanos(outcome.virtual_ns);
+            return Err(format!(
+                "that node has no process at {at}; it may be down then, and the run ends at {end}"
+            )
+            .into());
+        }
+    }
+    Ok(())
+}
+
+fn cores_in(folder: &Path) -> Vec<PathBuf> {
+    let mut cores = Vec::new();
+    for node in folder.read_dir().into_iter().flatten().flatten() {
+        for file in node.path().join(CORES_FOLDER).read_dir().into_iter().flatten().flatten() {
+            cores.extend(
+                Some(file.path()).filter(|path| path.extension().is_some_and(|it| it == "core")),
+            );
+        }
+    }
+    cores.sort();
+    cores
+}
