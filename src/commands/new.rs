@@ -91,13 +91,13 @@ struct Example {
 
 const ETCD: Example = Example {
     files: files_in!("examples/programs/etcd/": "README.md", "programs.json", "client.py", "replacement.json", "operator/singleton_driver_replace"),
-    packages: "etcd-server python3-etcd3",
+    packages: "etcd-server python3",
     workload: "lin-kv",
 };
 
 const REDIS: Example = Example {
     files: files_in!("examples/programs/redis/": "README.md", "programs.json", "client.py", "failover.json"),
-    packages: "redis-server redis-sentinel python3-redis",
+    packages: "redis-server redis-sentinel python3",
     workload: "lock",
 };
 
