@@ -4,6 +4,8 @@ use interregnum_sim::prelude::*;
 
 /// The number of different values in a run whose values recur.
 const RECURRING_VALUES: u64 = 3;
+/// Most of a run's cost is there without requests, so a high load finds more bugs in the same processor time.
+const HASTES: [u64; 4] = [1, 4, 8, 16];
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Habits {
@@ -38,7 +40,7 @@ impl Habits {
 
     pub(crate) fn random(client_count: u32, rng: &mut SeededRng) -> Self {
         let quiet_time = rng.log_uniform(Span::millis(500), Span::secs(3));
-        let haste = 1 << (rng.word() % 4);
+        let haste = rng.choose(&HASTES).copied().unwrap_or(1);
         let mut percent = |share: u64| rng.word() % 100 < share;
         Self {
             has_bursts: percent(40),

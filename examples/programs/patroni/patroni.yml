@@ -6,9 +6,9 @@ etcd3:
 bootstrap:
   dcs:
     # With the default of 30 s, a run would have no time for a failover.
-    ttl: 4
+    ttl: 5
     loop_wait: 1
-    retry_timeout: 1
+    retry_timeout: 2
     synchronous_mode: false
     synchronous_mode_strict: false
     postgresql:

@@ -71,6 +71,8 @@ pub(crate) struct Launch {
     pub(crate) lists_calls: bool,
     /// True if the outputs must say which thread has made them. It changes nothing else.
     pub(crate) follows_threads: bool,
+    /// True if all nodes of the run are real programs. It changes only the cost.
+    pub(crate) has_only_programs: bool,
     /// The real folder for core files, if they are wanted.
     pub(crate) core_folder: Option<PathBuf>,
 }
@@ -213,6 +215,12 @@ impl Kernel {
         // A program that finds its earlier number in a file must not take itself for that process.
         let first_id = 100 + 10_000 * (net.life.0.saturating_sub(1) % 100).cast_signed();
         let time = Time::new(now, launch.seed);
+        let pinning = Pinning::of_this_thread();
+        if let Some(pinning) = &pinning
+            && launch.has_only_programs
+        {
+            pinning.trap_cpuid();
+        }
         let mut kernel = Self {
             net,
             files,
@@ -244,7 +252,7 @@ impl Kernel {
             vdso,
             is_over: false,
             has_dropped_program: false,
-            _pinning: Pinning::of_this_thread(),
+            _pinning: pinning,
         };
         kernel.set_time(now, wall);
         // A crash may have left unsynced changes.

@@ -174,6 +174,7 @@ impl Version {
             is_client: self.program.is_client,
             lists_calls: false,
             follows_threads: false,
+            has_only_programs: false,
             core_folder: None,
         })
     }

@@ -175,9 +175,6 @@ impl Machine for Process {
         }
         if process.version.program.is_client {
             process.client = Some(Client::default());
-            if life.0 > 1 {
-                process.start_client();
-            }
         } else {
             with_run(|run| run.servers.insert(node));
         }
@@ -259,6 +256,7 @@ fn start_kernel(
                 version.further_names(&net.hosts, *other).expect("the configuration was checked");
             launch.further_names.extend(names.into_iter().map(|name| (*other, name)));
         }
+        launch.has_only_programs = run.first_versions.len() == preview.nodes.len() as usize;
         launch.core_folder = run.evidence.as_ref().map(|evidence| evidence.core_folder(&host));
         let has_reader = run.evidence.is_some() || PrintedRun::is_in_this_thread();
         launch.lists_calls = has_reader && are_calls_wanted();
@@ -342,7 +340,12 @@ impl Process {
         }
         self.started_at = now;
         self.phase = Phase::Running;
-        self.kernel.start_program()
+        self.kernel.start_program()?;
+        // In its first life, a client gets `init` with its first request.
+        if cx.life().0 > 1 {
+            self.start_client();
+        }
+        Ok(())
     }
 
     /// Call this before a step and at the end of a life. The processes have not changed since the previous step.

@@ -65,7 +65,11 @@ fn cpuid(leaf: u32, subleaf: u32) -> CpuidResult {
     const TRANSACTIONS: u32 = 1 << 4 | 1 << 11;
     const RDPID: u32 = 1 << 22;
     const TIMED_PAUSES: u32 = 1 << 5;
+    let was_trapped = raw::allow_own_cpuid();
     let mut result = __cpuid_count(leaf, subleaf);
+    if was_trapped {
+        raw::trap_own_cpuid();
+    }
     match leaf {
         1 => {
             result.ebx &= 0x00ff_ffff;

@@ -1,7 +1,7 @@
 //! Starts a program so that nothing of the real computer can change its run.
 
 use super::process::TracedProcess;
-use super::raw::{self, Preparation};
+use super::raw::{self, ARCH_SET_CPUID, Preparation};
 use super::thread::{Lost, Tracee, forbidden};
 use super::vdso::{self, PAGE_BYTES, SCRATCH_ADDRESS, Vdso};
 use super::{Filter, REMEDY, errno, flags, word};
@@ -17,7 +17,6 @@ pub(crate) const STACK_BYTES: u64 = 8 << 20;
 /// The private memory that a process can write to. It includes the whole stack of each thread, but no large mapping with
 /// `MAP_NORESERVE`.
 const MAX_DATA_BYTES: u64 = 16 << 30;
-const ARCH_SET_CPUID: usize = 0x1012;
 
 /// A program, and what it finds on its stack.
 pub(crate) struct Image<'a> {

@@ -1,5 +1,6 @@
 //! Keeps a tracer and its programs on one core. They take turns anyway, and to wake another core costs more than a whole call.
 
+use super::raw;
 use nix::sched::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
 use nix::unistd::Pid;
 use std::cell::RefCell;
@@ -42,14 +43,37 @@ impl Pinning {
         CURRENT.set(Rc::downgrade(&pinning));
         Some(pinning)
     }
+
+    /// Makes each switch between the tracer and a program cheaper, as [`raw::trap_own_cpuid`] describes. No tokio node may run in
+    /// this thread, because those have their own handlers for faults and for system calls.
+    #[expect(clippy::unused_self, reason = "the trapping ends when this is dropped")]
+    pub(crate) fn trap_cpuid(&self) {
+        raw::trap_own_cpuid();
+    }
 }
 
 impl Drop for Pinning {
     fn drop(&mut self) {
+        raw::allow_own_cpuid();
         _ = sched_setaffinity(THIS_THREAD, &self.allowed);
         let mut taken = TAKEN.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(index) = taken.iter().position(|core| *core == self.core) {
             taken.swap_remove(index);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::arch::x86_64::__cpuid;
+
+    #[test]
+    fn other_code_can_use_cpuid_beside_a_tracer() {
+        let vendor = __cpuid(0);
+        let pinning = Pinning::of_this_thread().unwrap();
+        pinning.trap_cpuid();
+        assert_eq!(std::thread::spawn(|| __cpuid(0)).join().unwrap(), vendor);
+        assert_eq!(__cpuid(0), vendor);
     }
 }

@@ -17,6 +17,7 @@ use std::fs::File;
 use std::num::NonZeroUsize;
 use std::os::fd::{AsRawFd, BorrowedFd};
 use std::ptr::{self, NonNull};
+use std::sync::OnceLock;
 use std::sync::atomic::AtomicU64;
 use syscalls::{Errno, Sysno, syscall};
 
@@ -100,6 +101,70 @@ pub(super) fn set_signal_info(thread: Pid, info: &SignalInfo) -> Result<(), Errn
     let info = ptr::from_ref(info);
     // SAFETY: The call reads one `siginfo_t`.
     unsafe { syscall!(Sysno::ptrace, libc::PTRACE_SETSIGINFO, thread.as_raw(), 0, info) }.map(drop)
+}
+
+const ARCH_GET_CPUID: usize = 0x1011;
+pub(super) const ARCH_SET_CPUID: usize = 0x1012;
+
+/// The action for `SIGSEGV` that [`on_own_fault`] has replaced.
+static EARLIER_ACTION: OnceLock<Option<libc::sigaction>> = OnceLock::new();
+
+/// Lets `cpuid` trap in this thread, as it does in traced programs. Linux otherwise writes a register of the processor at each
+/// switch between them, which takes up to half of a run in a virtual machine. If other code of this thread, or of a thread that it
+/// starts, uses the instruction, a handler ends the trapping there. Does nothing if that handler would not run.
+pub(super) fn trap_own_cpuid() {
+    let handler = on_own_fault as *const () as usize;
+    EARLIER_ACTION.get_or_init(|| {
+        // SAFETY: All fields may be zero.
+        let mut action: libc::sigaction = unsafe { std::mem::zeroed() };
+        action.sa_sigaction = handler;
+        action.sa_flags = libc::SA_SIGINFO | libc::SA_ONSTACK;
+        exchange_action_for_faults(Some(&action))
+    });
+    let has_handler = exchange_action_for_faults(None).is_some_and(|it| it.sa_sigaction == handler);
+    let mut blocked = u64::MAX;
+    // SAFETY: The call writes 8 bytes.
+    _ = unsafe { syscall!(Sysno::rt_sigprocmask, libc::SIG_BLOCK, 0, &raw mut blocked, 8) };
+    if has_handler && blocked & 1 << (libc::SIGSEGV - 1) == 0 {
+        // SAFETY: The call uses no memory.
+        _ = unsafe { syscall!(Sysno::arch_prctl, ARCH_SET_CPUID, 0) };
+    }
+}
+
+/// Returns true if `cpuid` has trapped in this thread until now.
+pub(super) fn allow_own_cpuid() -> bool {
+    // SAFETY: The calls use no memory.
+    unsafe {
+        syscall!(Sysno::arch_prctl, ARCH_GET_CPUID, 0) == Ok(0)
+            && syscall!(Sysno::arch_prctl, ARCH_SET_CPUID, 1).is_ok()
+    }
+}
+
+/// Returns the action for `SIGSEGV`, and sets a new one if that is given. Only the C library knows how a handler returns.
+fn exchange_action_for_faults(new: Option<&libc::sigaction>) -> Option<libc::sigaction> {
+    // SAFETY: All fields may be zero. The call reads one action unless it gets null, and writes one.
+    unsafe {
+        let mut old = std::mem::zeroed();
+        let new = new.map_or(ptr::null(), ptr::from_ref);
+        (libc::sigaction(libc::SIGSEGV, new, &raw mut old) == 0).then_some(old)
+    }
+}
+
+/// The instruction is repeated when this returns. If `cpuid` was not the cause, the earlier action gets the fault.
+extern "C" fn on_own_fault(signal: c_int, info: *mut libc::siginfo_t, context: *mut c_void) {
+    type Handler = extern "C" fn(c_int, *mut libc::siginfo_t, *mut c_void);
+    if allow_own_cpuid() {
+        return;
+    }
+    match EARLIER_ACTION.get() {
+        Some(Some(earlier)) if earlier.sa_flags & libc::SA_SIGINFO != 0 => {
+            // SAFETY: With that flag, the field has a function of this type.
+            let handler = unsafe { std::mem::transmute::<usize, Handler>(earlier.sa_sigaction) };
+            handler(signal, info, context);
+        }
+        Some(Some(earlier)) => _ = exchange_action_for_faults(Some(earlier)),
+        _ => std::process::abort(),
+    }
 }
 
 /// The steps of a new process before it runs its program. Each may be forbidden.

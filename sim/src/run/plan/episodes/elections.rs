@@ -24,6 +24,12 @@ pub(super) fn stale_leader(script: &mut Script<'_>) {
     let Some(role) = script.rng.choose(&script.cluster.roles) else { return };
     let leader = holder_of(role);
     let away = script.election() + script.long();
+    if script.cluster.allows(ChaosKind::HungDisk) && script.percent(40) {
+        // The leader cannot store its successor's term, so its timers for leases go on.
+        let hang = away + script.election();
+        script.add(Fault::hung_disk(leader), hang);
+        return script.wait(hang);
+    }
     let servers = script.cluster.program_nodes;
     let client =
         (0..script.cluster.member_count).find(|node| servers.iter().all(|it| it.0 != *node));
