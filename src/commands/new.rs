@@ -109,7 +109,8 @@ const NATS: Example = Example {
 
 const PATRONI: Example = Example {
     files: files_in!("examples/programs/patroni/":
-        "README.md", "programs.json", "patroni.yml", "prepare.sh", "client.py", "commands/singleton_driver_switchover.py"
+        "README.md", "programs.json", "patroni.yml", "prepare.sh", "client.py", "failover.json",
+        "commands/singleton_driver_switchover.py"
     ),
     packages: "etcd-server patroni postgresql-15 python3-etcd python3-psycopg2",
     workload: "set",

@@ -9,6 +9,7 @@ use interregnum_sim::check::{Check, EventName, PropertyCounts, PropertyKind, Rep
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_sim::cluster::{NodeCommand, OperatingSystem, RealPrograms};
 use std::fmt::Debug;
+use std::ops::Range;
 use std::sync::Arc;
 
 /// These times suit servers whose timeouts are about a second.
@@ -37,8 +38,8 @@ pub(crate) struct ProgramNodes<M: Machine> {
     /// Empty in a test without kinds.
     kinds: Vec<&'static str>,
     roles: Vec<&'static str>,
-    /// The names of the commands, each after its kind of nodes.
-    pub(crate) commands: Vec<(Option<&'static str>, &'static str)>,
+    /// The names of the commands, each after a kind and the indices of its nodes that have it.
+    pub(crate) commands: Vec<(Option<&'static str>, Range<usize>, &'static str)>,
     pub(crate) workload_of_bugs: Option<String>,
 }
 
@@ -78,10 +79,15 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         Self { programs: Some(programs), ..self }
     }
 
-    /// Says that the nodes of a kind have a command. Call [`Self::with_programs`] first.
-    pub fn with_command(mut self, kind: Option<&'static str>, name: &'static str) -> Self {
+    /// Says that the nodes of a kind with these indices have a command. Call [`Self::with_programs`] first.
+    pub fn with_command(
+        mut self,
+        kind: Option<&'static str>,
+        indices: Range<usize>,
+        name: &'static str,
+    ) -> Self {
         if let Some(programs) = &mut self.programs {
-            programs.commands.push((kind, name));
+            programs.commands.push((kind, indices, name));
         }
         self
     }
@@ -102,8 +108,11 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
 
     pub(crate) fn commands_of(&self, node_count: u8) -> Vec<NodeCommand> {
         let mut commands = Vec::<NodeCommand>::new();
-        for &(kind, name) in self.programs.iter().flat_map(|programs| &programs.commands) {
+        for &(kind, ref indices, name) in
+            self.programs.iter().flat_map(|programs| &programs.commands)
+        {
             let nodes = kind.map_or(NodeSet::first(node_count), |kind| self.node_kinds.nodes(kind));
+            let nodes: NodeSet = nodes.iter().take(indices.end).skip(indices.start).collect();
             match commands.iter_mut().find(|known| known.name == name) {
                 Some(known) => known.nodes = known.nodes.union(nodes),
                 None => commands.push(NodeCommand::new(name, nodes)),

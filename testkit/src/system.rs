@@ -291,7 +291,11 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         PlantedBug {
             id: id.leak(),
             bug: name,
-            defect: "the machine has this bug behind `has_bug`",
+            defect: if self.programs.is_some() {
+                "a variant of a program has this bug"
+            } else {
+                "the machine has this bug behind `has_bug`"
+            },
             expected: PlantedBug::ANY_PROPERTY,
             also: &[],
             scenario: Some(to_formatted_json(&scenario).leak()),

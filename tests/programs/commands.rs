@@ -300,3 +300,83 @@ fn a_last_command_can_judge_the_history_of_the_workload() {
     let history: Value = serde_json::from_slice(&fs::read(saved).unwrap()).unwrap();
     assert_eq!([&history[0]["type"], &history[1]["type"]], ["invoke", "ok"]);
 }
+
+fn listed(commands: &[(&str, &str)]) -> Value {
+    let faults = commands.iter().map(|(at, name)| json!({ "at": at, "command": { "name": name } }));
+    json!({ "duration": "3s", "faults": Vec::from_iter(faults) })
+}
+
+#[test]
+fn a_listed_command_that_hangs_or_waits_is_no_pass() {
+    let folder = Folder::with_commands(
+        json!([server("db", "")]),
+        &[("hang", "sleep 999"), ("parallel_driver_a", "sleep 4"), ("serial_driver_b", "exit 1")],
+    );
+    assert_has(&folder.run_with(2, listed(&[("1s", "hang")]), 3), "`hang` never ran to its end");
+    let drivers = listed(&[("1s", "parallel_driver_a"), ("2s", "serial_driver_b")]);
+    assert_has(&folder.run_with(2, drivers, 1), "command: serial_driver_b");
+}
+
+#[test]
+fn a_preparation_changes_first_files_and_an_upgrade_replaces_them() {
+    let script = "test $(stat -c %a key) = 400 -a -e new -a ! -e old || exit; cat conf";
+    let fields = json!({
+        "files": { "key": "", "old": "", "conf": "first\n" },
+        "prepare": ["sh", "-c", "chmod 400 key; mv old new; echo prepared >>conf"],
+        "upgrade": { "files": { "conf": "upgraded\n" } },
+        "never_prints": ["upgraded"],
+    });
+    let folder = Folder::with_commands(json!([with(server("db", script), fields)]), &[]);
+    assert_has(&folder.run_with(1, calm(), 0), "no node has run its upgrade");
+    let crash = json!({ "at": "100ms", "for": "100ms", "crash": { "target": "db-0" } });
+    assert_has(&folder.run_with(1, json!({ "faults": [crash] }), 1), "it is `upgraded`");
+}
+
+#[test]
+fn a_server_that_never_starts_is_no_pass_and_runs_no_commands() {
+    let late = json!({ "starts_after": "1h", "commands": { "folder": "{here}/c" } });
+    let servers = json!([server("db", ""), with(server("late", ""), late)]);
+    let folder = Folder::with_commands(servers, &[("finally_check", "hostname | grep -v late")]);
+    assert_has(&folder.run_with(3, calm(), 3), "late-0 never started");
+}
+
+#[test]
+fn no_line_escapes_its_check() {
+    let role =
+        |begins| json!({ "leader": { "begins": begins, "ends": "follower", "unique": true } });
+    for (script, fields, code, part) in [
+        ("(sleep 0.1; printf panic) &", json!({ "never_prints": ["panic"] }), 1, "it is `panic`"),
+        ("echo won 1", json!({ "roles": role(r"leads (\d)|won (\d)") }), 1, "with `1`"),
+        ("echo follower to leader", json!({ "roles": role("leader") }), 3, "matches both"),
+    ] {
+        let servers = with(with(server("db", script), fields), json!({ "count": 2 }));
+        let folder = Folder::with_commands(json!([servers]), &[]);
+        assert_has(&folder.run_with(2, calm(), code), part);
+    }
+}
+
+#[test]
+fn a_planted_bug_that_cannot_start_is_not_caught() {
+    let fields =
+        json!({ "never_prints": ["x"], "planted_bugs": { "typo": { "command": ["false"] } } });
+    let folder = Folder::with_commands(json!([with(server("db", ""), fields)]), &[]);
+    folder.run("audit --programs p.json --seeds 1 --reduction 0%", 1);
+}
+
+#[test]
+fn a_replay_writes_the_core_of_a_quiet_process_and_stays_the_same() {
+    let servers = json!([with(server("db", ""), json!({ "never_prints": ["x"] }))]);
+    let folder = Folder::with_commands(servers, &[]);
+    let crash = json!({ "at": "5s", "for": "1s", "crash": { "target": "db-0" } });
+    folder.run_with(1, json!({ "faults": [crash] }), 0);
+    let replay = "replay s.json --programs p.json --seed 1";
+    let with_core = folder.run(&format!("{replay} --core db-0@3s --out o"), 0);
+    assert_eq!(with_core.stdout, folder.run(replay, 0).stdout);
+    let core = with_core.stderr.split_whitespace().find(|word| word.ends_with("3000ms.core"));
+    let bytes = fs::read(folder.0.path().join(core.unwrap())).unwrap();
+    assert!(bytes.starts_with(b"\x7fELF") && bytes.windows(12).any(|it| it == b"sleep\x0010000\0"));
+    for time in ["5.5s", "100s"] {
+        let printed = folder.run(&format!("{replay} --core db-0@{time} --out o"), 2);
+        assert_has(&printed.stderr, "has no process at");
+    }
+}

@@ -231,8 +231,10 @@ impl Clients {
         if !has_result {
             self.unserved.insert(client);
         } else if self.unserved.remove(&client) && self.callers.are_local() {
-            self.keys_to_read =
-                self.used_keys.range(..u64::from(self.load.keys)).copied().collect();
+            let count = u64::from(self.load.keys);
+            // Of the fresh keys, the latest ones are in danger.
+            let last = self.fresh_keys.as_ref().map_or(count - 1, FreshKeys::present);
+            self.keys_to_read = self.used_keys.range(last + 1 - count..=last).copied().collect();
         }
     }
 

@@ -53,13 +53,15 @@ impl Config {
 #[derive(Clone)]
 pub(super) struct Installation(Vec<Arc<Version>>);
 
+type Prepared = Result<Arc<PreparedFiles>, String>;
+
 pub(super) struct Version {
     pub(super) occasion: Occasion,
     pub(super) program: Program,
     /// The path of the program in the node.
     path: String,
-    /// The result of the preparation of each node that has needed it so far.
-    pub(super) prepared: Mutex<BTreeMap<NodeId, Result<Arc<PreparedFiles>, String>>>,
+    /// The result of the preparation of each node that has needed it so far, for each number of nodes.
+    pub(super) prepared: Mutex<BTreeMap<(NodeId, u32), Prepared>>,
 }
 
 impl Installation {
@@ -143,6 +145,10 @@ fn mounted_path(program: &Program, path: &str) -> Option<PathBuf> {
 }
 
 impl Version {
+    pub(super) const fn is_upgrade(&self) -> bool {
+        self.occasion.first_life > 1
+    }
+
     pub(super) fn launch(&self, hosts: &Hosts, seed: u64) -> Result<Launch, String> {
         let mut command = vec![self.path.clone()];
         for argument in &self.program.arguments {

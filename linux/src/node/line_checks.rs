@@ -57,39 +57,66 @@ impl Program {
     }
 }
 
-pub(super) struct ForbiddenLines(PropertyCounts);
+pub(super) struct ForbiddenLines {
+    counts: PropertyCounts,
+    /// The bytes that each node has printed after its last line break.
+    open_lines: BTreeMap<NodeId, Vec<u8>>,
+}
 
 impl ForbiddenLines {
     pub(super) fn new() -> Self {
-        Self(PropertyCounts::new(&NEVER_PRINTS))
+        Self { counts: PropertyCounts::new(&NEVER_PRINTS), open_lines: BTreeMap::new() }
+    }
+
+    fn judge(&mut self, node: NodeId, line: &str, now: TrueTime, report: &mut Report) {
+        let version = with_history(node, |history| history.version.clone());
+        let patterns = &version.program.forbidden_lines;
+        if patterns.is_empty() {
+            return;
+        }
+        self.counts.exercised(now);
+        with_run(|run| run.has_own_check = true);
+        if let Some(pattern) = patterns.iter().find(|pattern| pattern.is_match(line)) {
+            let text = escaped(line, MAX_SHOWN_CHARS);
+            let what = format!("{node} prints a line with `{pattern}`; it is `{text}`");
+            report.fail(self.counts.violation(what).because(now, node, "this line is forbidden"));
+        }
     }
 }
 
 impl<M: RunsPrograms> Check<M> for ForbiddenLines {
     fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Fact])
+        EventKinds::of(&[EventKind::Fact, EventKind::Crashed])
     }
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
-        let Event::Fact { process: ProcessId { node, .. }, fact } = *event else { return };
-        let Some(Fact(Action::Printed(line))) = M::as_fact(fact) else { return };
-        let version = with_history(node, |history| history.version.clone());
-        let patterns = &version.program.forbidden_lines;
-        if patterns.is_empty() || line.is_of_command {
+        let Some(ProcessId { node, .. }) = event.process() else { return };
+        let Event::Fact { fact, .. } = *event else {
+            if let Some(bytes) = self.open_lines.remove(&node) {
+                self.judge(node, &String::from_utf8_lossy(&bytes), view.now(), report);
+            }
             return;
+        };
+        match M::as_fact(fact) {
+            Some(Fact(Action::Printed(line))) if !line.is_of_command => {
+                self.open_lines.remove(&node);
+                self.judge(node, line.text(), view.now(), report);
+            }
+            Some(Fact(Action::Unfinished(bytes))) => {
+                self.open_lines.entry(node).or_default().extend(&bytes.0);
+            }
+            _ => {}
         }
-        self.0.exercised(view.now());
-        with_run(|run| run.has_own_check = true);
-        if let Some(pattern) = patterns.iter().find(|pattern| pattern.is_match(line.text())) {
-            let text = escaped(line.text(), MAX_SHOWN_CHARS);
-            let failure =
-                self.0.violation(format!("{node} prints a line with `{pattern}`; it is `{text}`"));
-            report.fail(failure.because(view.now(), node, "this line is forbidden"));
+    }
+
+    fn finish(&mut self, view: View<'_, M>, report: &mut Report) {
+        for (node, bytes) in std::mem::take(&mut self.open_lines) {
+            self.judge(node, &String::from_utf8_lossy(&bytes), view.now(), report);
         }
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {
-        vec![self.0.clone()]
+        vec![self.counts.clone()]
     }
 }
 
@@ -100,6 +127,7 @@ pub(super) struct UniqueRole {
     terms: BTreeMap<String, (NodeId, TrueTime)>,
     /// The nodes that have the role without a term, each with the time at which it began.
     holders: BTreeMap<NodeId, TrueTime>,
+    ambiguous_line: Option<String>,
 }
 
 impl UniqueRole {
@@ -115,7 +143,13 @@ impl UniqueRole {
 
     pub(super) fn new(role: &'static str) -> Self {
         let counts = PropertyCounts::new(Self::property(role));
-        Self { role, counts, terms: BTreeMap::new(), holders: BTreeMap::new() }
+        Self {
+            role,
+            counts,
+            terms: BTreeMap::new(),
+            holders: BTreeMap::new(),
+            ambiguous_line: None,
+        }
     }
 
     fn fail(&mut self, [first, second]: [(NodeId, TrueTime); 2], when: &str, report: &mut Report) {
@@ -149,8 +183,16 @@ impl<M: RunsPrograms> Check<M> for UniqueRole {
             return;
         };
         let now = view.now();
-        match M::as_fact(fact) {
-            Some(Fact(Action::TookTerm { role, term })) if *role == self.role => {
+        let Some(Fact(action)) = M::as_fact(fact) else { return };
+        // Another kind may have a role with this name that need not be unique.
+        let version = with_history(node, |history| history.version.clone());
+        let mut roles = version.program.roles.iter();
+        let Some(own) = roles.find(|role| role.name == self.role && role.is_unique) else { return };
+        match action {
+            Action::Printed(line) if own.is_ambiguous(line.text()) => {
+                self.ambiguous_line.get_or_insert_with(|| escaped(line.text(), MAX_SHOWN_CHARS));
+            }
+            Action::TookTerm { role, term } if *role == self.role => {
                 let first = *self.terms.entry(term.clone()).or_insert((node, now));
                 self.holders.remove(&node);
                 if first.0 != node {
@@ -158,7 +200,7 @@ impl<M: RunsPrograms> Check<M> for UniqueRole {
                     self.fail([first, (node, now)], &when, report);
                 }
             }
-            Some(Fact(Action::ChangedRole { name, has_role })) if *name == self.role => {
+            Action::ChangedRole { name, has_role } if *name == self.role => {
                 if *has_role {
                     self.counts.exercised(now);
                     with_run(|run| run.has_own_check = true);
@@ -182,7 +224,12 @@ impl<M: RunsPrograms> Check<M> for UniqueRole {
     }
 
     fn finish(&mut self, _: View<'_, M>, report: &mut Report) {
-        if self.counts.exercised == 0 {
+        if let Some(line) = &self.ambiguous_line {
+            report.untested(format!(
+                "the line `{line}` matches both `begins` and `ends` of the role `{}`; make one of them more exact",
+                self.role
+            ));
+        } else if self.counts.exercised == 0 {
             report.untested(format!("no line matched `begins` of the role `{}`", self.role));
         }
     }

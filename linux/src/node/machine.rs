@@ -205,7 +205,9 @@ impl Machine for Process {
                 }
             }
             Input::Message { message: Message::Sigterm, .. } => self.on_sigterm(cx),
-            Input::Message { message: Message::Command(name), .. } => self.runner.request(name),
+            Input::Message { message: Message::Command(name), .. } => {
+                with_run(|run| run.agenda.request((self.node(), name)))
+            }
             Input::Call { id, call } => self.on_request(id, call, cx),
             Input::Timer(Wake) => self.armed = None,
             Input::Disk { ticket, outcome: DiskOutcome::Failed(error) } => {
@@ -593,11 +595,8 @@ impl Process {
                 role_changes.push(Action::ChangedRole { name: role.name, has_role });
             }
             // A node may take a new term without a line that ends its old one.
-            if has_role
-                && let Some(term) = role.begins.captures(line.text()).and_then(|it| it.get(1))
-            {
-                role_changes
-                    .push(Action::TookTerm { role: role.name, term: term.as_str().to_owned() });
+            if has_role && let Some(term) = role.term_in(line.text()) {
+                role_changes.push(Action::TookTerm { role: role.name, term: term.to_owned() });
             }
         }
         if let Some(ReadySign::Line(pattern)) = &program.ready

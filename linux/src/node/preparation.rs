@@ -50,7 +50,7 @@ impl Version {
             let result = thread::scope(|scope| scope.spawn(|| self.prepare(hosts)).join());
             result.unwrap_or_else(|panic| panic::resume_unwind(panic)).map(Arc::new)
         };
-        prepared.entry(hosts.own).or_insert_with(prepare).clone()
+        prepared.entry((hosts.own, hosts.all.len())).or_insert_with(prepare).clone()
     }
 
     fn prepare(&self, hosts: &Hosts) -> Result<PreparedFiles, String> {
@@ -62,19 +62,15 @@ impl Version {
         for word in &self.program.preparation {
             launch.command.push(word.fill(&hosts, node)?);
         }
-        let files = Files::recover(
-            &self.layout(&hosts)?,
-            &DiskImage::default(),
-            Leftovers::default(),
-            Life(1),
-            seed,
-        )?;
+        let layout = self.layout(&hosts)?;
+        let files =
+            Files::recover(&layout, &DiskImage::default(), Leftovers::default(), Life(1), seed)?;
         let net = Computers::take_network(hosts, Life(1), LocalTime(0));
         let mut kernel = Kernel::start(launch, net, files, LocalTime(0), START_TIME)?;
         kernel.start_program()?;
         let mut last_lines = LastLines::default();
         match run_alone(&mut kernel, &mut last_lines) {
-            Ok(()) => kernel.files.take_prepared(),
+            Ok(()) => kernel.files.take_prepared(layout.first_files),
             Err(what) => {
                 let sentence = format!("has a preparation that {what}");
                 Err(Statement::Check(&sentence).with_last_lines(&last_lines.quoted()))

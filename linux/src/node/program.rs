@@ -114,6 +114,20 @@ pub(super) struct Role {
     pub(super) required_within: Option<Span>,
 }
 
+impl Role {
+    /// Returns the text of the first group of `begins` that takes part in its match.
+    pub(super) fn term_in<'l>(&self, line: &'l str) -> Option<&'l str> {
+        let groups = self.begins.captures(line)?;
+        groups.iter().skip(1).flatten().next().map(|group| group.as_str())
+    }
+
+    /// Returns true for a line such as `follower -> leader`. It ends the role, although its author probably means the opposite.
+    pub(super) fn is_ambiguous(&self, line: &str) -> bool {
+        let Some(beginning) = self.begins.find(line) else { return false };
+        self.ends.find_iter(line).last().is_some_and(|end| end.end() <= beginning.start())
+    }
+}
+
 /// The lives in which a program runs. Of several that apply, the greatest one counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Occasion {

@@ -44,9 +44,10 @@ pub(super) struct Run {
     pub(super) exit_count: u64,
     /// The program with which each node begins. It is known before the first node starts.
     pub(super) first_versions: BTreeMap<NodeId, Arc<Version>>,
+    pub(super) has_upgrade: bool,
     /// That of the first life of the first node.
     pub(super) seed: Option<u64>,
-    /// The time of the latest step.
+    /// The time of the latest step or crash, or of the end of the run.
     pub(super) now: Span,
     pub(super) faults_began_at: Option<Span>,
     pub(super) agenda: Agenda,

@@ -220,15 +220,20 @@ pub(super) fn add_programs<M: RunsPrograms, F: Frontend<M>>(
     }
     let mut simulation =
         simulation.with_programs(Support::default(), kind, roles).planted_bugs(bugs);
-    for version in installations.iter().flat_map(Installation::versions) {
-        simulation = add_checks(simulation, kind, &version.program);
+    for (index, installation) in installations.iter().enumerate() {
+        let end = if index + 1 == installations.len() { usize::MAX } else { index + 1 };
+        for version in installation.versions() {
+            for name in &version.program.commands.names {
+                simulation = simulation.with_command(kind, index..end, name);
+            }
+            simulation = add_checks(simulation, &version.program);
+        }
     }
     simulation
 }
 
 fn add_checks<M: RunsPrograms, F: Frontend<M>>(
     mut simulation: Simulation<M, F>,
-    kind: Option<&'static str>,
     program: &Program,
 ) -> Simulation<M, F> {
     if !program.forbidden_lines.is_empty() && !simulation.has_property(NEVER_PRINTS.id) {
@@ -247,7 +252,6 @@ fn add_checks<M: RunsPrograms, F: Frontend<M>>(
         }
     }
     for &name in &program.commands.names {
-        simulation = simulation.with_command(kind, name);
         if !simulation.has_property(CommandCheck::property(name).id) {
             simulation = simulation.check(move || CommandCheck::new(name));
         }

@@ -4,6 +4,7 @@ use super::program::Program;
 use super::run::Run;
 use crate::Hosts;
 use interregnum_core::{NodeId, NodeSet, Span};
+use interregnum_sim::check::Report;
 use interregnum_sim::scenario::suggest_name;
 
 /// # The order of starts
@@ -104,6 +105,23 @@ impl Run {
         };
         let is_over = |delay| self.faults_began_at.is_some_and(|start| now >= start + delay);
         program.awaited.iter().all(is_done) && program.start_delay.is_none_or(is_over)
+    }
+
+    pub(super) fn report_unused_programs(&self, report: &mut Report) {
+        for history in self.nodes.values().filter(|history| history.first_start_at.is_none()) {
+            let host = &history.host;
+            if history.version.program.awaited.is_empty() {
+                report.untested(format!(
+                    "{host} never started, because the run ended before its `starts_after`"
+                ));
+            } else {
+                // Other seeds may choose the command.
+                report.note(format!("{host} never started, because its `waits_for` was not met"));
+            }
+        }
+        if self.has_upgrade && !self.nodes.values().any(|history| history.version.is_upgrade()) {
+            report.note("no node has run its upgrade, which needs a restart".to_owned());
+        }
     }
 
     pub(super) fn departure_of(&self, node: NodeId) -> Departure {

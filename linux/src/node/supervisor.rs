@@ -84,6 +84,7 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
         let log = |text: &str| log(node, Span::nanos(now.0), text);
         match *event {
             Event::Crashed { why, .. } => {
+                with_run(|run| run.now = Span::nanos(now.0));
                 log_unfinished_line(node);
                 log(if why == CrashCause::Power { "--- loses power" } else { "--- crashes" });
             }
@@ -188,7 +189,11 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
         }
         self.recovery.set_time(view.now());
         self.recovery.finish(report);
-        with_run(|run| run.agenda.finish(report));
+        with_run(|run| {
+            run.now = Span::nanos(view.now().0);
+            run.agenda.finish(report);
+            run.report_unused_programs(report);
+        });
     }
 
     fn counts(&self) -> Vec<(&'static str, u64)> {
@@ -213,6 +218,7 @@ fn introduce_programs<M: RunsPrograms>(view: View<'_, M>) {
         let version = &config.installation.versions()[0];
         with_run(|run| {
             run.first_versions.insert(process.node, Arc::clone(version));
+            run.has_upgrade |= config.installation.versions().iter().any(|it| it.is_upgrade());
             run.agenda.add(process.node, &version.program.commands);
         });
     }

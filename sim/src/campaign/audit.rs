@@ -7,6 +7,7 @@
 
 use crate::campaign::{Campaign, RepeatedRuns, Seeds, SimulatorFailure};
 use crate::check::PlantedBug;
+use crate::check::common::PROGRAMS_RUN;
 use crate::check::planted_bugs::DEVIATIONS;
 use crate::registry::{LoadedScenario, Registry, load_scenario};
 use crate::run::monitor::Monitor;
@@ -211,7 +212,11 @@ fn is_expected(bug: &PreparedBug, failed: &Outcome) -> bool {
     let Some(violation) = &failed.violation else { return false };
     let expects_contradiction =
         bug.planted.scenario.expect.observed == scenario::ExpectedResult::InconsistentEvidence;
+    // A program that cannot even start says nothing about the checks.
+    let has_not_started =
+        violation.invariant == PROGRAMS_RUN.id && failed.counts.contains_key(Outcome::NEVER_READY);
     bug.mutant.is_caught_by(&violation.invariant)
+        && !has_not_started
         && expects_contradiction == failed.is_inconsistent()
 }
 

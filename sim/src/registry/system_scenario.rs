@@ -204,7 +204,10 @@ impl<S: System> SystemScenario<S> {
         }
         let kinds = self.system.node_kinds();
         let is_role = |word: &&&str| kinds.iter().all(|kind| kind.name != **word);
-        let role = self.system.target_words().iter().find(is_role)?;
+        self.system.target_words().iter().filter(is_role).find_map(|role| self.try_failover(role))
+    }
+
+    fn try_failover(&self, role: &str) -> Option<Span> {
         let trial = self.prepare_other(&failover::trial_of(&self.scenario, role)?)?;
         let mut attempts = Attempts::default();
         loop {

@@ -67,8 +67,9 @@ pub(super) fn save(
     io.print_note(&format!("the logs and files of the nodes are in {}\n", shell_quoted(&folder)));
     let found = cores_in(&folder);
     for core in &found {
-        let program = core.with_extension("program");
-        io.print_note(&format!("gdb {} {}\n", shell_quoted(&program), shell_quoted(core)));
+        let script = shell_quoted(&core.with_extension("gdb"));
+        let program = shell_quoted(&core.with_extension("program"));
+        io.print_note(&format!("gdb -ix {script} {program} {}\n", shell_quoted(core)));
     }
     if let Some((_, at)) = cores {
         let ending = format!("-at-{}ms.core", at.as_nanos() / 1_000_000);

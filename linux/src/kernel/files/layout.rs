@@ -36,7 +36,7 @@ pub(crate) struct Layout {
     pub(crate) first_files: Vec<(String, Vec<u8>)>,
     /// Real files and folders that the node can read besides those of the system, each after the path at which it sees them.
     pub(crate) mounts: Vec<(String, PathBuf)>,
-    /// They take the place of first files with the same paths, and are the same in all lives.
+    /// They are the same in all lives.
     pub(crate) prepared: Arc<PreparedFiles>,
     /// It is the same in all lives.
     pub(crate) level: Level,
@@ -70,7 +70,15 @@ impl Layout {
                 found.map_err(|error| format!("cannot read `{}`: {error}", real.display()))?;
             builder.attach(folder, name, Node::Real(entry));
         }
-        for (path, bytes) in &self.first_files {
+        for (path, _) in &self.first_files {
+            let (folder, _) = builder.place(path)?;
+            // Programs often replace their configuration through a temporary file beside it.
+            builder.tree.read_only.remove(&folder);
+        }
+        self.prepared.add_to(&mut builder.files)?;
+        // After a preparation, only an upgrade brings other first files.
+        let is_new = |file: &&(String, Vec<u8>)| !self.prepared.first_files.contains(file);
+        for (path, bytes) in self.first_files.iter().filter(is_new) {
             let (folder, name) = builder.place(path)?;
             let mode = if bytes.starts_with(b"#!") { 0o755 } else { 0o644 };
             let file = builder.files.add(folder, name, Kind::Regular, mode);
@@ -78,10 +86,7 @@ impl Layout {
                 format!("cannot have the file `{path}`, because that is a folder")
             })?;
             builder.files.fill(file, bytes);
-            // Programs often replace their configuration through a temporary file beside it.
-            builder.tree.read_only.remove(&folder);
         }
-        self.prepared.add_to(&mut builder.files)?;
         Ok((builder.files, builder.tree))
     }
 }

@@ -1,14 +1,18 @@
 //! The files that a step of preparation has left. They count as durable before the first life.
 
 use super::Files;
-use interregnum_files::{FIRST_TIME, FileId, FirstFiles, Kind, Name};
+use interregnum_files::{FileId, FirstFiles, Kind, Name};
 
 /// Each start of a node copies them.
 const MAX_MEBIBYTES: u64 = 1_024;
 
-/// Each folder comes before its content.
 #[derive(Debug, Default)]
-pub(crate) struct PreparedFiles(Vec<Entry>);
+pub(crate) struct PreparedFiles {
+    /// Each folder comes before its content.
+    entries: Vec<Entry>,
+    /// The first files with which the preparation began. The entries have what has become of them.
+    pub(super) first_files: Vec<(String, Vec<u8>)>,
+}
 
 #[derive(Debug)]
 struct Entry {
@@ -21,8 +25,11 @@ struct Entry {
 }
 
 impl Files {
-    /// Returns all folders, and the files that programs have created or written. An error continues the name of the node.
-    pub(crate) fn take_prepared(&mut self) -> Result<PreparedFiles, String> {
+    /// Returns all own files and folders. An error continues the name of the node.
+    pub(crate) fn take_prepared(
+        &mut self,
+        first_files: Vec<(String, Vec<u8>)>,
+    ) -> Result<PreparedFiles, String> {
         self.absorb_all_mappings();
         self.empty_volatile_folders();
         let mut entries = Vec::new();
@@ -34,8 +41,6 @@ impl Files {
                 let kind = inode.attributes.kind.clone();
                 if kind == Kind::Folder {
                     unvisited.push((Some(entries.len()), *file));
-                } else if file.is_first_file() && inode.attributes.modified == FIRST_TIME {
-                    continue;
                 }
                 total_bytes += inode.content.length();
                 if total_bytes > MAX_MEBIBYTES << 20 {
@@ -53,7 +58,7 @@ impl Files {
                 });
             }
         }
-        Ok(PreparedFiles(entries))
+        Ok(PreparedFiles { entries, first_files })
     }
 }
 
@@ -61,7 +66,7 @@ impl PreparedFiles {
     /// An error continues the name of the node.
     pub(super) fn add_to(&self, files: &mut FirstFiles) -> Result<(), String> {
         let mut ids = Vec::new();
-        for Entry { folder, name, kind, mode, bytes } in &self.0 {
+        for Entry { folder, name, kind, mode, bytes } in &self.entries {
             let folder = folder.map_or(FileId::ROOT, |index| ids[index]);
             let Some(file) = files.add(folder, name, kind.clone(), *mode) else {
                 let name = String::from_utf8_lossy(name);

@@ -4,6 +4,7 @@ use super::Pid;
 use crate::kernel::Kernel;
 use interregnum_core::Span;
 use libc::c_int;
+use std::collections::BTreeSet;
 use std::os::unix::fs::symlink;
 use std::{fs, io};
 
@@ -20,8 +21,8 @@ impl Kernel {
 
     pub(super) fn write_core_of_crash(&self, process: Pid, signal: c_int) {
         let Some(folder) = &self.launch.core_folder else { return };
-        // Each core has a link to its program beside it.
-        if folder.read_dir().into_iter().flatten().count() < 2 * MAX_CRASHES_PER_NODE {
+        // Each core has a link to its program and a script for `gdb` beside it.
+        if folder.read_dir().into_iter().flatten().count() < 3 * MAX_CRASHES_PER_NODE {
             warn_of(self.write_core(process, self.elapsed, signal));
         }
     }
@@ -40,6 +41,13 @@ impl Kernel {
         let name = format!("{program}-{}-at-{millis}ms", id.0);
         fs::create_dir_all(folder)?;
         real.write_core(&threads, signal, &folder.join(format!("{name}.core")))?;
+        // The process knows its libraries by their paths in the node.
+        let mappings = real.mappings();
+        let libraries = mappings.iter().filter(|mapping| mapping.is_code());
+        let folders = libraries.filter_map(|mapping| Some(mapping.name.rsplit_once('/')?.0));
+        let search_path = Vec::from_iter(BTreeSet::from_iter(folders)).join(":");
+        let script = format!("set sysroot /dev/null\nset solib-search-path {search_path}\n");
+        fs::write(folder.join(format!("{name}.gdb")), script)?;
         let link = folder.join(format!("{name}.program"));
         _ = fs::remove_file(&link);
         match fs::read_link(real.entry("exe"))? {

@@ -37,12 +37,18 @@ pub(in crate::node) struct Agenda {
     /// The commands of the stages `First` and `Last` that have not begun. They run one after another.
     due: VecDeque<Task>,
     running: Vec<Task>,
-    /// The time of the latest change of the stage, or of the latest start of a due command.
+    /// The commands that faults have started, and that wait for others to end. Each is there at most once.
+    waiting: Vec<Task>,
+    /// The nodes that have not started yet, or have left their cluster.
+    absent: BTreeSet<NodeId>,
+    /// The time of the latest change of the stage, or of the latest start of a command.
     moved_at: Span,
     pub(in crate::node) begun: BTreeSet<&'static str>,
     pub(in crate::node) succeeded: BTreeSet<&'static str>,
     /// A driver that has not ended by itself. `finally_` commands rely on complete work, so they do not run then.
     unfinished_driver: Option<&'static str>,
+    /// The other commands of which a start was dropped or did not end by itself.
+    unfinished: BTreeSet<&'static str>,
     /// The time without faults for which a command has asked.
     pub(in crate::node) fault_break: Option<Span>,
 }
@@ -59,11 +65,37 @@ impl Agenda {
         self.tasks.iter().copied().filter(move |(_, name)| CommandKind::of(name) == kind)
     }
 
+    fn present_tasks_of(&self, kind: CommandKind) -> impl Iterator<Item = Task> {
+        self.tasks_of(kind).filter(|(node, _)| !self.absent.contains(node))
+    }
+
+    pub(super) fn set_presence(&mut self, node: NodeId, is_present: bool) {
+        if is_present {
+            self.absent.remove(&node);
+        } else {
+            self.absent.insert(node);
+            self.due.retain(|(owner, _)| *owner != node);
+            self.drop_waiting(node);
+        }
+    }
+
+    pub(in crate::node) fn request(&mut self, task: Task) {
+        if !self.waiting.contains(&task) {
+            self.waiting.push(task);
+        }
+    }
+
+    pub(super) fn drop_waiting(&mut self, node: NodeId) {
+        for (_, name) in self.waiting.extract_if(.., |(owner, _)| *owner == node) {
+            self.unfinished.insert(name);
+        }
+    }
+
     /// Call this while all programs are ready. Returns true if the faults can begin.
     pub(in crate::node) fn follow_start(&mut self, seed: u64) -> bool {
         if self.stage == Stage::Start {
             self.stage = Stage::First;
-            let candidates = Vec::from_iter(self.tasks_of(CommandKind::First));
+            let candidates = Vec::from_iter(self.present_tasks_of(CommandKind::First));
             self.due.extend(SeededRng::new(seed, RandomSource::Plan).choose(&candidates));
         }
         if self.is_idle() {
@@ -76,8 +108,9 @@ impl Agenda {
         self.stage = Stage::Calm(now);
         self.moved_at = now;
         self.tasks.retain(|(node, _)| healed.contains(*node));
-        for (node, name) in self.running.clone() {
+        for (node, name) in [self.running.clone(), self.waiting.clone()].concat() {
             if !healed.contains(node) {
+                self.drop_waiting(node);
                 self.on_end((node, name), false);
             }
         }
@@ -87,23 +120,28 @@ impl Agenda {
     pub(in crate::node) fn follow_calm(&mut self, has_recovered: bool, now: Span) {
         let Stage::Calm(since) = self.stage else { return };
         let wait = if has_recovered { MIN_CALM_TIME } else { MAX_RECOVERY_TIME };
-        if !self.running.is_empty() || now < since + wait {
+        if !self.running.is_empty() || !self.waiting.is_empty() || now < since + wait {
             return;
         }
         self.stage = Stage::Last;
         self.moved_at = now;
-        let is_driver = |name: &str| CommandKind::of(name).is_driver();
-        let has_drivers = self.tasks.iter().any(|(_, name)| is_driver(name));
-        if has_drivers && !self.begun.iter().any(|name| is_driver(name)) {
+        if self.lacks_driver() {
             return;
         }
-        let mut due = VecDeque::from_iter(self.tasks_of(CommandKind::Anytime));
+        let mut due = VecDeque::from_iter(self.present_tasks_of(CommandKind::Anytime));
         due.retain(|(_, name)| !self.succeeded.contains(name));
-        due.extend(self.tasks_of(CommandKind::Eventually));
+        due.extend(self.present_tasks_of(CommandKind::Eventually));
         if self.unfinished_driver.is_none() {
-            due.extend(self.tasks_of(CommandKind::Finally));
+            due.extend(self.present_tasks_of(CommandKind::Finally));
         }
         self.due = due;
+    }
+
+    /// Returns true if there are drivers, but none has begun. The last commands would then have nothing to check.
+    fn lacks_driver(&self) -> bool {
+        let is_driver = |name: &str| CommandKind::of(name).is_driver();
+        self.tasks.iter().any(|(_, name)| is_driver(name))
+            && !self.begun.iter().any(|name| is_driver(name))
     }
 
     /// Returns the time from which the limit of a command counts, if it does yet.
@@ -116,8 +154,19 @@ impl Agenda {
         matches!(self.stage, Stage::First | Stage::Last)
     }
 
-    pub(super) fn takes_requests(&self) -> bool {
-        self.stage == Stage::Faults
+    /// A driver does not overtake another one, or parallel drivers could keep a serial one waiting for ever.
+    pub(super) fn take_waiting(&mut self, node: NodeId, now: Span) -> Option<&'static str> {
+        let mut has_waiting_driver = false;
+        for (index, &(owner, name)) in self.waiting.iter().enumerate() {
+            let is_driver = CommandKind::of(name).is_driver();
+            if owner == node && self.may_begin(name) && !(is_driver && has_waiting_driver) {
+                self.waiting.remove(index);
+                self.moved_at = now;
+                return Some(name);
+            }
+            has_waiting_driver |= is_driver;
+        }
+        None
     }
 
     pub(super) fn take_due(&mut self, node: NodeId, now: Span) -> Option<&'static str> {
@@ -127,7 +176,7 @@ impl Agenda {
         Some(name)
     }
 
-    pub(super) fn may_begin(&self, name: &str) -> bool {
+    fn may_begin(&self, name: &str) -> bool {
         use CommandKind::{ParallelDriver, SerialDriver, SingletonDriver};
         let mut kinds = self.running.iter().map(|(_, other)| CommandKind::of(other));
         let is_blocked = match CommandKind::of(name) {
@@ -150,6 +199,8 @@ impl Agenda {
             self.succeeded.insert(name);
         } else if CommandKind::of(name).is_driver() {
             self.unfinished_driver.get_or_insert(name);
+        } else {
+            self.unfinished.insert(name);
         }
     }
 
@@ -168,6 +219,19 @@ impl Agenda {
 
     pub(in crate::node) fn finish(&self, report: &mut Report) {
         use CommandKind::{Anytime, Eventually, Finally};
+        let has_last_commands = self.tasks_of(Eventually).chain(self.tasks_of(Finally)).count() > 0;
+        if self.lacks_driver() && has_last_commands {
+            return report.untested(
+                "no driver has run, so the last commands have not either; list one in `faults`, or add `chaos`".to_owned(),
+            );
+        }
+        for name in &self.unfinished {
+            if self.succeeded.contains(name) {
+                report.note(format!("a start of `{name}` did not run to its end"));
+            } else {
+                report.untested(format!("the command `{name}` never ran to its end"));
+            }
+        }
         if let Some(driver) = self.unfinished_driver {
             let has_successor = self.tasks_of(Eventually).next().is_some();
             if self.tasks_of(Finally).next().is_some() {
@@ -183,7 +247,7 @@ impl Agenda {
         for (_, name) in
             [Anytime, Eventually, Finally].into_iter().flat_map(|kind| self.tasks_of(kind))
         {
-            if !self.succeeded.contains(name) {
+            if !self.succeeded.contains(name) && !self.unfinished.contains(name) {
                 report.untested(format!("the command `{name}` never ran to its end"));
             }
         }

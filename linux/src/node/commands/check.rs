@@ -5,6 +5,7 @@ use crate::node::run::with_run;
 use crate::node::simulation::RunsPrograms;
 use interregnum_sim::check::{Check, Property, PropertyCounts, PropertyKind, Report, View};
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::scenario::CommandKind;
 
 pub(in crate::node) struct CommandCheck {
     name: &'static str,
@@ -34,7 +35,9 @@ impl<M: RunsPrograms> Check<M> for CommandCheck {
             return;
         }
         self.counts.exercised(view.now());
-        with_run(|run| run.has_own_check = true);
+        if CommandKind::of(name) != CommandKind::First {
+            with_run(|run| run.has_own_check = true);
+        }
         if let Some(description) = failure {
             let failure = self.counts.violation(description.clone());
             report.fail(failure.because(view.now(), process.node, "this command must succeed"));

@@ -13,8 +13,8 @@ pub(in crate::node) const COMMANDS_KIND: &str = "commands";
 const TEMPLATES_FOLDER: &str = "/opt/antithesis/test/v1";
 const HELPER_PREFIX: &str = "helper_";
 const DEFAULT_TIME_LIMIT: Span = Span::secs(60);
-const STOP_FAULTS_SCRIPT: &str =
-    "#!/bin/sh\necho \"{\\\"interregnum_stop_faults\\\": \\\"${1}s\\\"}\" >>/dev/assertions\n";
+const STOP_FAULTS_SCRIPT: &str = "#!/bin/sh\nseconds=${1:?needs a number of seconds}\n\
+    echo \"{\\\"interregnum_stop_faults\\\": \\\"${seconds%s}s\\\"}\" >>/dev/assertions\n";
 
 #[derive(Clone, Debug)]
 pub(in crate::node) struct Commands {
@@ -82,6 +82,9 @@ impl Program {
             if path.is_file() && is_command(name, is_executable(&path))? {
                 names.push(&*name.to_owned().leak());
             }
+            if !name.starts_with(HELPER_PREFIX) {
+                refuse_nested_commands(&path)?;
+            }
         }
         if names.is_empty() {
             return Err(format!("the folder `{}` has no executable file", folder.display()));
@@ -98,6 +101,19 @@ impl Program {
             .raw_env("ANTITHESIS_STOP_FAULTS", script);
         Ok(())
     }
+}
+
+fn refuse_nested_commands(folder: &Path) -> Result<(), String> {
+    for entry in folder.read_dir().into_iter().flatten().flatten() {
+        let kind = CommandKind::of(&entry.file_name().to_string_lossy());
+        if kind != CommandKind::Listed && is_executable(&entry.path()) {
+            return Err(format!(
+                "the command `{}` is in a further folder, so no seed would run it; name that folder, or move the command up",
+                entry.path().display()
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// Fails for a check that would never run because of a slip.

@@ -7,17 +7,15 @@ use crate::node::last_lines::LastLines;
 use crate::node::lines::{Line, OpenLine};
 use crate::node::machine::Process;
 use crate::node::run::with_run;
+use crate::node::start_order::Departure;
 use interregnum_core::Context;
 use interregnum_sim::run::stored_text::Statement;
-use interregnum_sim::scenario::CommandKind;
 use std::collections::BTreeMap;
 
 const HISTORY_VARIABLE: &str = "INTERREGNUM_HISTORY";
 
 #[derive(Default)]
 pub(in crate::node) struct Runner {
-    /// The commands that faults have started, and that wait for others to end. Each is there at most once.
-    waiting: Vec<&'static str>,
     running: BTreeMap<JobId, Running>,
 }
 
@@ -25,14 +23,6 @@ struct Running {
     name: &'static str,
     open_line: OpenLine,
     last_lines: LastLines,
-}
-
-impl Runner {
-    pub(in crate::node) fn request(&mut self, name: &'static str) {
-        if !self.waiting.contains(&name) {
-            self.waiting.push(name);
-        }
-    }
 }
 
 impl Process {
@@ -46,6 +36,10 @@ impl Process {
         }
         let node = self.node();
         let now = self.kernel.elapsed;
+        with_run(|run| {
+            let has_left = run.departure_of(node) == Departure::Complete;
+            run.agenda.set_presence(node, !has_left && !self.waits_to_start());
+        });
         let limit = self.version.program.commands.time_limit;
         if with_run(|run| run.agenda.start_of_limit()).is_some_and(|start| now >= start + limit) {
             for job in Vec::from_iter(self.runner.running.keys().copied()) {
@@ -59,19 +53,8 @@ impl Process {
         if let Some(name) = with_run(|run| run.agenda.take_due(node, now)) {
             self.start_command(name, cx)?;
         }
-        // A driver does not overtake another one, or parallel drivers could keep a serial one waiting for ever.
-        let mut has_waiting_driver = false;
-        for name in std::mem::take(&mut self.runner.waiting) {
-            let is_driver = CommandKind::of(name).is_driver();
-            if !with_run(|run| run.agenda.takes_requests()) {
-                break;
-            }
-            if with_run(|run| run.agenda.may_begin(name)) && !(is_driver && has_waiting_driver) {
-                self.start_command(name, cx)?;
-            } else {
-                has_waiting_driver |= is_driver;
-                self.runner.waiting.push(name);
-            }
+        while let Some(name) = with_run(|run| run.agenda.take_waiting(node, now)) {
+            self.start_command(name, cx)?;
         }
         Ok(())
     }
@@ -149,6 +132,7 @@ impl Process {
 
     /// Call this when the life ends.
     pub(in crate::node) fn abandon_commands(&self) {
+        with_run(|run| run.agenda.drop_waiting(self.node()));
         for running in self.runner.running.values() {
             with_run(|run| run.agenda.on_end((self.node(), running.name), false));
         }

@@ -177,7 +177,7 @@ impl CheckRule<Process> for SomeCheck {
     fn finish(&mut self, _: View<'_, Process>, judge: &mut Judge) {
         if !with_run(|run| run.has_own_check) {
             judge.untested(
-                "nothing checks the servers; add a `client`, `commands`, a `unique` role or `never_prints`".to_owned(),
+                "nothing checks the servers; that needs a `client`, a command that runs during or after the faults, a `unique` role, or printed lines for `never_prints`".to_owned(),
             );
         }
     }

@@ -165,6 +165,9 @@ with_program_fields! {
         /// The time within which a command must end. During the faults, it counts from their end. The default is 60 seconds.
         #[serde(default)]
         pub(super) ends_within: Option<Duration>,
+        /// The time within which the entry point must be ready. The default is 60 seconds.
+        #[serde(default)]
+        pub(super) ready_within: Option<Duration>,
     }
     /// An entry point and its arguments. Commands and faults wait until it reports `setup_complete`, or exits with status 0.
     #[serde(default)]

@@ -77,6 +77,9 @@ impl ProgramReader<'_> {
             return program;
         }
         self.locate_binary(COMMANDS_KIND, &mut program);
+        if let Some(time) = node.ready_within {
+            program.max_start_time = time.0;
+        }
         program.ready_when_setup_completes().may_finish()
     }
 
@@ -158,19 +161,24 @@ impl ProgramReader<'_> {
 
     /// Checks the name of a kind or of a role.
     pub(super) fn check_name(&mut self, path: &str, name: &str, is_taken: bool) {
+        self.check_spelling(path, name);
+        let is_node_number = name.strip_prefix('n').is_some_and(|rest| rest.parse::<u32>().is_ok());
+        if is_taken || is_node_number || RESERVED_NAMES.contains(&name) {
+            self.report(path, format!("the name `{name}` is taken; choose another one"));
+        }
+    }
+
+    pub(super) fn check_spelling(&mut self, path: &str, name: &str) {
         let is_word = |word: &str| {
             word.starts_with(|it: char| it.is_ascii_lowercase())
                 && word.bytes().all(|it| it.is_ascii_lowercase() || it.is_ascii_digit())
         };
-        let is_node_number = name.strip_prefix('n').is_some_and(|rest| rest.parse::<u32>().is_ok());
         if name.len() > 50 || !name.split('-').all(is_word) {
             let message = format!(
                 "found `{}`, expected at most 50 lower-case letters, digits and dashes, with a letter at the start of each word",
                 name.escape_debug()
             );
             self.report(path, message);
-        } else if is_taken || is_node_number || RESERVED_NAMES.contains(&name) {
-            self.report(path, format!("the name `{name}` is taken; choose another one"));
         }
     }
 }

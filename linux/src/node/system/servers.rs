@@ -20,14 +20,18 @@ impl ProgramReader<'_> {
             return program;
         }
         if let Some(upgrade) = &server.upgrade {
-            let upgraded = self.variant(&format!("{path}.upgrade"), server, upgrade, hosts);
+            let upgraded = self.variant(&format!("{path}.upgrade"), server, &[upgrade], hosts);
             program = program.upgraded_in_life(2, upgraded);
         }
         for (name, bug) in &server.planted_bugs {
             let path = format!("{path}.planted_bugs{}", path_step(name));
-            self.check_name(&path, name, false);
-            program =
-                program.planted_bug(name.clone().leak(), self.variant(&path, server, bug, hosts));
+            self.check_spelling(&path, name);
+            let mut faulty = self.variant(&path, server, &[bug], hosts);
+            if let Some(upgrade) = server.upgrade.as_ref().filter(|_| self.mistakes.is_empty()) {
+                faulty =
+                    faulty.upgraded_in_life(2, self.variant(&path, server, &[upgrade, bug], hosts));
+            }
+            program = program.planted_bug(name.clone().leak(), faulty);
         }
         program
     }
@@ -36,15 +40,18 @@ impl ProgramReader<'_> {
         &mut self,
         path: &str,
         server: &Server,
-        variant: &Variant,
+        variants: &[&Variant],
         hosts: &Hosts,
     ) -> Program {
         let fields = server.program_fields();
-        let command = variant.command.as_ref().unwrap_or(fields.command);
+        let mut command = fields.command;
         let mut env = fields.env.clone();
-        env.extend(variant.env.clone());
         let mut files = fields.files.clone();
-        files.extend(variant.files.clone());
+        for variant in variants {
+            command = variant.command.as_ref().unwrap_or(command);
+            env.extend(variant.env.clone());
+            files.extend(variant.files.clone());
+        }
         self.version(
             path,
             server,

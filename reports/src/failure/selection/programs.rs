@@ -31,7 +31,8 @@ impl Search<'_, '_> {
         required.extend(
             latest().filter(|index| all[*index].activities().any(changes_role)).take(ROLE_CHANGES),
         );
-        required.extend(latest().filter(|index| all[*index].is_disturbance()).take(DISTURBANCES));
+        let disturbs = |index: &usize| all[*index].is_disturbance() && !all[*index].is_silent();
+        required.extend(latest().filter(disturbs).take(DISTURBANCES));
         let mut moments = Vec::from_iter(origin.steps.iter().map(|index| all[*index].last_ns()));
         moments.extend(origin.unserved_since_ns);
         let mut rests = Vec::new();

@@ -25,10 +25,15 @@ pub(crate) fn trial_of(scenario: &Scenario, role: &str) -> Option<Scenario> {
     })
 }
 
-/// Returns the time from the pause of a trial until the role had a new holder.
+/// Returns the time from the pause of a trial until the role had a new holder, if it had a single one before.
 pub(crate) fn time_in(trial: &Outcome, role: &str) -> Option<Span> {
     let paused_at = trial.scripted.first()?.at_ns?;
     let lane = trial.lanes.iter().find(|lane| lane.name == role)?;
+    let begun = lane.terms.iter().filter(|term| term.from_ns <= paused_at);
+    let holders = begun.filter(|term| term.ended.as_ref().is_none_or(|(at, _)| *at > paused_at));
+    if holders.count() > 1 {
+        return None;
+    }
     let next = lane.terms.iter().find(|term| term.from_ns > paused_at)?;
     Some(Span::millis((next.from_ns - paused_at).div_ceil(1_000_000)))
 }
