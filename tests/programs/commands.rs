@@ -72,7 +72,8 @@ fn each_prefix_has_its_time_and_faults_spare_the_memory_of_commands() {
             ("only_listed", "false"),
         ],
     );
-    let printed = folder.run("run --programs p.json --seeds 0..3 --verify --format json", 0);
+    folder.run_with(2, json!({ "chaos": { "for": "20s", "kinds": ["power-loss"] } }), 0);
+    let printed = folder.run("run s.json --programs p.json --seeds 0..3 --verify --format json", 0);
     let results: Value = serde_json::from_str(&printed.stdout).unwrap();
     for run in results["runs"].as_array().unwrap() {
         let count = |name: &str| {
@@ -127,7 +128,7 @@ fn a_command_that_never_ends_meets_its_limit() {
     let commands = [("singleton_driver_hang", "sleep 999"), ("finally_check", "true")];
     let driver = Folder::with_commands(json!([server("db", "")]), &commands);
     assert_has(&driver.run_with(2, only_commands(), 3), "no `finally_` command ran");
-    assert_has(&driver.run_with(2, calm(), 3), "`finally_check` never ran");
+    assert_has(&driver.run_with(2, calm(), 3), "no driver has run");
 }
 
 #[test]
@@ -360,7 +361,7 @@ fn a_planted_bug_that_cannot_start_is_not_caught() {
     let fields =
         json!({ "never_prints": ["x"], "planted_bugs": { "typo": { "command": ["false"] } } });
     let folder = Folder::with_commands(json!([with(server("db", ""), fields)]), &[]);
-    folder.run("audit --programs p.json --seeds 1 --reduction 0%", 1);
+    folder.run("audit --programs p.json --seeds 1", 1);
 }
 
 #[test]

@@ -37,6 +37,8 @@ const STACK_ALIGNMENT: u64 = 2_048;
 pub(super) struct Rests {
     seed: u64,
     ends_at: LocalTime,
+    /// A small program may have none of the chosen places. From this time on, any call is then a place.
+    middle: LocalTime,
     longest: Span,
     places_per_choice: u64,
     rng: SeededRng,
@@ -58,12 +60,13 @@ pub(super) enum CallSide {
 }
 
 impl Rests {
-    fn new(seed: u64, seed_of_life: u64) -> Self {
+    fn new(seed: u64, seed_of_life: u64, middle: LocalTime) -> Self {
         // All nodes and lives have the same places.
         let mut common = SeededRng::new(seed, RandomSource::Plan);
         Self {
             seed,
             ends_at: LocalTime(0),
+            middle,
             longest: Span::millis(common.choose(&LONGEST_RESTS).copied().unwrap_or(1)),
             places_per_choice: common.choose(&PLACES_PER_CHOICE).copied().unwrap_or(1),
             rng: SeededRng::new(seed ^ seed_of_life, RandomSource::Workload),
@@ -124,7 +127,9 @@ impl Kernel {
         let now = self.now();
         self.rests.take_if(|rests| fault.is_none_or(|fault| fault.seed != rests.seed));
         if let Some(fault) = fault {
-            let rests = self.rests.get_or_insert_with(|| Rests::new(fault.seed, self.launch.seed));
+            let middle = now.after(fault.time_left.mul_div_floor(1, 2));
+            let rests =
+                self.rests.get_or_insert_with(|| Rests::new(fault.seed, self.launch.seed, middle));
             rests.ends_at = now.after(fault.time_left);
         }
     }
@@ -203,7 +208,9 @@ impl Kernel {
                 | tgkill
         );
         // Calls are more than points, and most gaps with a call also have a point.
-        if !rests.chooses(place, if is_of_runtime { 2 * RUNTIME_RARITY } else { 2 }) {
+        let is_chosen = rests.chooses(place, if is_of_runtime { 2 * RUNTIME_RARITY } else { 2 });
+        let lacks_places = rests.opening_times.is_empty() && self.now() >= rests.middle;
+        if !is_chosen && !lacks_places {
             return None;
         }
         self.draw_rest(id, place)

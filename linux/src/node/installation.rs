@@ -2,7 +2,7 @@
 
 use super::assertions::OUTPUT_VARIABLE;
 use super::location::{Location, is_executable};
-use super::program::{FirstFile, Occasion, Program, path_in_node};
+use super::program::{FirstFile, Occasion, Program, ReadySign, path_in_node};
 use super::template::host_name;
 use crate::Hosts;
 use crate::kernel::files::{ASSERTIONS_PATH, HOME, Layout, OUTPUT_FOLDER, PreparedFiles};
@@ -162,9 +162,12 @@ impl Version {
             ("HOSTNAME", host_name.clone()),
             ("LANG", "C.UTF-8".to_owned()),
             ("TZ", "UTC".to_owned()),
-            ("ANTITHESIS_OUTPUT_DIR", OUTPUT_FOLDER.to_owned()),
             (OUTPUT_VARIABLE, ASSERTIONS_PATH.to_owned()),
         ]);
+        let awaits_setup = matches!(self.program.ready, Some(ReadySign::SetupComplete));
+        if awaits_setup || !self.program.commands.names.is_empty() {
+            variables.insert("ANTITHESIS_OUTPUT_DIR", OUTPUT_FOLDER.to_owned());
+        }
         for (name, value) in &self.program.environment {
             variables.insert(name, value.fill(hosts, hosts.own)?);
         }

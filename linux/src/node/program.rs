@@ -26,7 +26,7 @@ use std::sync::Arc;
 /// A near miss such as `{adress}` is an error. Other braces stay, as in JSON or in `${name}`. [`Self::raw_arg`],
 /// [`Self::raw_env`] and [`Self::raw_file`] keep all braces as text.
 ///
-/// The environment has only `PATH`, `HOME`, `USER`, `HOSTNAME`, `LANG=C.UTF-8`, `TZ=UTC`, two variables for the SDKs of Antithesis, and those of [`Self::env`].
+/// The environment has only `PATH`, `HOME`, `USER`, `HOSTNAME`, `LANG=C.UTF-8`, `TZ=UTC`, the variables for the SDKs of Antithesis, and those of [`Self::env`].
 /// If the program exits or is killed by a signal, the run fails, unless [`Self::restarted`] or [`Self::may_finish`] allows it.
 /// A program that ends after a fault has failed one of its calls or damaged data that it has read is restarted, too.
 ///

@@ -47,7 +47,7 @@ pub(super) struct Run {
     pub(super) has_upgrade: bool,
     /// That of the first life of the first node.
     pub(super) seed: Option<u64>,
-    /// The time of the latest step or crash, or of the end of the run.
+    /// The time of the latest step or fault, or of the end of the run.
     pub(super) now: Span,
     pub(super) faults_began_at: Option<Span>,
     pub(super) agenda: Agenda,

@@ -70,13 +70,16 @@ impl Supervisor {
 impl<M: RunsPrograms> Check<M> for Supervisor {
     fn interest(&self) -> EventKinds {
         use EventKind::{
-            Booted, Calm, Crashed, Damaged, Durable, Fact, Halted, Paused, Replaced, Resumed, Sent,
+            Booted, Calm, Crashed, Damaged, Durable, Fact, FaultBegan, Halted, Paused, Replaced,
+            Resumed, Sent,
         };
         let of_recovery = EventKinds::of(&[Durable, Damaged, Replaced, Sent, Halted, Calm]);
-        EventKinds::of(&[Booted, Fact, Crashed, Paused, Resumed]).union(of_recovery)
+        EventKinds::of(&[Booted, Fact, FaultBegan, Crashed, Paused, Resumed]).union(of_recovery)
     }
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
+        // A machine that a fault drops learns the time of its end from this.
+        with_run(|run| run.now = Span::nanos(view.now().0));
         self.follow_recovery(event, view);
         let Some(process) = event.process() else { return };
         let node = process.node;
@@ -84,7 +87,6 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
         let log = |text: &str| log(node, Span::nanos(now.0), text);
         match *event {
             Event::Crashed { why, .. } => {
-                with_run(|run| run.now = Span::nanos(now.0));
                 log_unfinished_line(node);
                 log(if why == CrashCause::Power { "--- loses power" } else { "--- crashes" });
             }

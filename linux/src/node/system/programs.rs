@@ -137,8 +137,8 @@ impl ProgramReader<'_> {
 
     pub(super) fn installation(&mut self, path: &str, program: Program) -> Option<Installation> {
         let is_reported = |mistake: &Mistake| {
-            mistake.path.starts_with(&format!("{path}.command"))
-                || mistake.path == format!("{path}.folder")
+            let field = mistake.path.strip_prefix(path).unwrap_or_default();
+            [".command", ".command[0]", ".commands.folder", ".folder"].contains(&field)
         };
         if self.mistakes.iter().any(is_reported) {
             return None;
