@@ -26,6 +26,8 @@ pub(crate) struct Journal {
     pub(crate) replayed: Vec<Record>,
     /// The names of the first files, each after its folder.
     pub(crate) first_names: Vec<(FileId, Name)>,
+    /// The first files, also those that have been removed.
+    pub(crate) first_files: BTreeSet<FileId>,
     pub(crate) unsynced: UnsyncedNames,
 }
 

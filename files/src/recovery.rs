@@ -137,6 +137,11 @@ impl FirstFiles {
         files
     }
 
+    /// Returns the files so far.
+    pub const fn store(&self) -> &Store {
+        &self.0
+    }
+
     /// Returns the file with this name in a folder.
     pub fn find(&self, folder: FileId, name: &[u8]) -> Option<FileId> {
         self.0.inode(folder).entries.get(name).copied()
@@ -148,15 +153,7 @@ impl FirstFiles {
         if let Some(file) = store.inode(folder).entries.get(name) {
             return (store.inode(*file).attributes.kind == kind).then_some(*file);
         }
-        // The number depends on the path, so that the disk's records still fit if a later life has other first files.
-        let mut file = FileId(number_of(folder.0, name) % (1 << COUNTER_BITS));
-        while file < FileId::ROOT || store.exists(file) {
-            file = FileId((file.0 + 1) % (1 << COUNTER_BITS));
-        }
-        store.inodes.insert(file, Inode::new(file, first_attributes(kind, mode)));
-        store.apply(&Edit::Name { folder, name: name.into(), file: Some(file) }, 0);
-        store.journal.first_names.push((folder, name.into()));
-        Some(file)
+        Some(store.add_first_name(folder, name, kind, mode))
     }
 
     /// Sets the permissions of a file.
@@ -166,11 +163,7 @@ impl FirstFiles {
 
     /// Sets the content of a regular file.
     pub fn fill(&mut self, file: FileId, bytes: &[u8]) {
-        let content = &mut self.0.inode_mut(file).content;
-        content.resize(0);
-        for part in bytes.chunks(index(SECTOR_BYTES)) {
-            content.write_sector(content.length, part);
-        }
+        self.0.fill(file, bytes);
     }
 
     /// Applies the disk. Damaged sectors become noise, which `seed` chooses.
@@ -215,6 +208,48 @@ const fn first_attributes(kind: Kind, mode: u32) -> Attributes {
 }
 
 impl Store {
+    /// Adds a file under a free name, as if it had been one of the [`FirstFiles`]. The disk does not learn of that, so all later
+    /// lives must have it among their first files, in the same order. The folder must be a first file, too.
+    pub fn add_first_file(
+        &mut self,
+        folder: FileId,
+        name: &[u8],
+        (kind, mode): (Kind, u32),
+        bytes: &[u8],
+    ) -> FileId {
+        let modified = self.inode(folder).attributes.modified;
+        let changed = self.inode(folder).details.changed;
+        let file = self.add_first_name(folder, name, kind, mode);
+        self.inode_mut(folder).attributes.modified = modified;
+        self.inode_mut(folder).details.changed = changed;
+        self.fill(file, bytes);
+        let inode = self.inode_mut(file);
+        inode.details.changed = FIRST_TIME;
+        inode.appended_from = inode.content.length;
+        self.used_bytes += self.inode(file).content.used_bytes();
+        file
+    }
+
+    fn add_first_name(&mut self, folder: FileId, name: &[u8], kind: Kind, mode: u32) -> FileId {
+        // The number depends on the path, so that the disk's records still fit if a later life has other first files.
+        let mut file = FileId(number_of(folder.0, name) % (1 << COUNTER_BITS));
+        while file < FileId::ROOT || self.exists(file) || !self.journal.first_files.insert(file) {
+            file = FileId((file.0 + 1) % (1 << COUNTER_BITS));
+        }
+        self.inodes.insert(file, Inode::new(file, first_attributes(kind, mode)));
+        self.apply(&Edit::Name { folder, name: name.into(), file: Some(file) }, 0);
+        self.journal.first_names.push((folder, name.into()));
+        file
+    }
+
+    fn fill(&mut self, file: FileId, bytes: &[u8]) {
+        let content = &mut self.inode_mut(file).content;
+        content.resize(0);
+        for part in bytes.chunks(index(SECTOR_BYTES)) {
+            content.write_sector(content.length, part);
+        }
+    }
+
     /// Returns what the next life needs unless the power fails. The caller adds the latest writes.
     pub fn cache(&self) -> Cache {
         Cache {

@@ -89,6 +89,8 @@ struct Example {
     workload: &'static str,
 }
 
+const SERVERS_WORKFLOW: &str = include_str!("../../template/servers/fuzz.yml");
+
 const ETCD: Example = Example {
     files: files_in!("examples/programs/etcd/": "README.md", "programs.json", "client.py", "replacement.json", "operator/singleton_driver_replace"),
     packages: "etcd-server python3",
@@ -146,7 +148,10 @@ fn copy_example(example: &Example, args: &NewArgs, io: &mut Io) -> CommandResult
     if args.source.is_some() {
         return Err("this template is no crate, so it needs no --source".to_owned().into());
     }
-    write_example(&args.path, example.files).map_err(|error| {
+    let Example { packages, workload, .. } = example;
+    let workflow = SERVERS_WORKFLOW.replace("PACKAGES", packages).replace("WORKLOAD", workload);
+    let files = [example.files, &[(".github/workflows/fuzz.yml", &workflow)]].concat();
+    write_example(&args.path, &files).map_err(|error| {
         let reason = match error.kind() {
             io::ErrorKind::AlreadyExists => {
                 "this is not an empty folder and was not changed".to_owned()
@@ -157,7 +162,6 @@ fn copy_example(example: &Example, args: &NewArgs, io: &mut Io) -> CommandResult
     })?;
     let name = io.stderr_style().printable(&name);
     let programs = shell_quoted(&args.path.join("programs.json"));
-    let Example { packages, workload, .. } = example;
     io.print_note(&format!(
         "wrote the example to {name}; to try it on Debian 12:\n  sudo apt-get install {packages}\n  \
          interregnum run --programs {programs} --workload {workload} --seeds 0..10 --out report\n"
@@ -166,7 +170,7 @@ fn copy_example(example: &Example, args: &NewArgs, io: &mut Io) -> CommandResult
 }
 
 /// Writes all files or none. Unlike a crate, the folder is not put in place by a rename, because a shell may be in it.
-fn write_example(folder: &Path, files: &[TemplateFile]) -> io::Result<()> {
+fn write_example(folder: &Path, files: &[(&str, &str)]) -> io::Result<()> {
     fs::create_dir_all(folder)?;
     if fs::read_dir(folder)?.next().is_some() {
         return Err(io::ErrorKind::AlreadyExists.into());

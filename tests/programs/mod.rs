@@ -3,6 +3,7 @@
 
 mod commands;
 mod replicas;
+mod root_folders;
 
 use serde_json::{Value, json};
 use std::fs;

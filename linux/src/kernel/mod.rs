@@ -18,7 +18,7 @@ mod tasks;
 mod time;
 mod waits;
 
-use crate::tracer::{Pinning, Vdso};
+use crate::tracer::{Pinning, Processor, Vdso};
 use crate::{Network, Packet};
 use breakpoints::PollingLoop;
 use files::{DiskChange, Files};
@@ -41,7 +41,7 @@ pub(crate) use tasks::JobId;
 use tasks::{Futexes, Pid, Process, Thread, Tid};
 use time::Time;
 
-/// The user and the group of all programs and their files. Some servers refuse to run as root.
+/// The default user and group of programs. Some servers refuse to run as root.
 const USER: u32 = 1000;
 pub(crate) const USER_NAME: &str = "node";
 /// The version of Linux that programs are told about.
@@ -54,7 +54,7 @@ const MAX_DESCRIPTORS: u64 = 65_536;
 
 /// What one life of a node begins with.
 pub(crate) struct Launch {
-    /// The path of the program as the node sees it, such as `/usr/bin/etcd`, and its arguments.
+    /// The path of the program as the node sees it, such as `/usr/bin/etcd`, or a name in its `PATH`, and its arguments.
     pub(crate) command: Vec<String>,
     /// Each has the form `NAME=value`.
     pub(crate) environment: Vec<String>,
@@ -64,6 +64,9 @@ pub(crate) struct Launch {
     pub(crate) further_names: Vec<(NodeId, String)>,
     /// The number of processors that the program is told about.
     pub(crate) processors: u8,
+    pub(crate) processor: Processor,
+    /// A name or an id, and perhaps a group after a colon. `None` stands for [`USER`].
+    pub(crate) user: Option<String>,
     pub(crate) seed: u64,
     /// True if the program reads requests from its standard input, and answers on its standard output.
     pub(crate) is_client: bool,

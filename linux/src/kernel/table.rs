@@ -124,18 +124,19 @@ pub(super) fn treatment(number: Sysno) -> Treatment {
         sched_getattr | sched_setattr | sched_rr_get_interval | rseq => Refused(ENOSYS),
 
         // ---- Users ----
-        // There is one user and one group. They have the same id, and no capabilities.
-        getuid | geteuid | getgid | getegid | setfsuid | setfsgid => {
-            Simulated(tasks::identity::getuid)
-        }
-        getresuid | getresgid => Simulated(tasks::identity::getresuid),
-        getgroups => Simulated(tasks::identity::getgroups),
-        setuid | setgid => Simulated(tasks::identity::setuid),
-        setreuid | setregid => Simulated(tasks::identity::setreuid),
-        setresuid | setresgid => Simulated(tasks::identity::setresuid),
-        capget => Simulated(tasks::identity::capget),
-        capset => Simulated(tasks::identity::capset),
-        setgroups => Refused(EPERM),
+        getuid | getgid => Simulated(tasks::users::getuid),
+        geteuid | getegid => Simulated(tasks::users::geteuid),
+        // They change nothing.
+        setfsuid | setfsgid => Partial(tasks::users::geteuid),
+        getresuid | getresgid => Simulated(tasks::users::getresuid),
+        getgroups => Simulated(tasks::users::getgroups),
+        setgroups => Simulated(tasks::users::setgroups),
+        setuid | setgid => Simulated(tasks::users::setuid),
+        setreuid | setregid => Simulated(tasks::users::setreuid),
+        setresuid | setresgid => Simulated(tasks::users::setresuid),
+        capget => Simulated(tasks::users::capget),
+        // A process has all capabilities or none.
+        capset => Partial(tasks::users::capset),
 
         // ---- Signals ----
         rt_sigaction => Simulated(tasks::signal_calls::rt_sigaction),

@@ -1,9 +1,10 @@
 //! The folder in which a failed run leaves the log, the files and the system calls of each node.
 
 use super::lines::{escaped, timestamp};
-use crate::kernel::files::Files;
+use crate::kernel::files::{Files, UsedFile};
+use crate::tracer::Processor;
 use interregnum_core::{NodeId, Span};
-use interregnum_sim::campaign::recording::CORES_FOLDER;
+use interregnum_sim::campaign::recording::{CORES_FOLDER, RunInputs};
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::fs::{self, File};
@@ -27,6 +28,7 @@ pub(super) struct Evidence {
     lists: BTreeMap<PathBuf, BufWriter<File>>,
     /// For each host, the folders with its files after its latest power failures.
     after_power_failures: BTreeMap<String, Vec<PathBuf>>,
+    inputs: RunInputs,
     /// The node and the time of the core files that are still to be written.
     pub(super) wanted_cores: Option<(NodeId, Span)>,
     /// True after the first error, which is the only one that is shown.
@@ -40,6 +42,7 @@ impl Evidence {
             is_run_over: false,
             lists: BTreeMap::new(),
             after_power_failures: BTreeMap::new(),
+            inputs: RunInputs::default(),
             wanted_cores: None,
             has_failed: false,
         }
@@ -94,6 +97,20 @@ impl Evidence {
         for mut list in std::mem::take(&mut self.lists).into_values() {
             self.warn_of(list.flush());
         }
+    }
+
+    /// Call this at the end of each life. The last lives end after the run, so each call saves all that is known.
+    pub(super) fn add_inputs(&mut self, host: &str, processor: Processor, files: &[UsedFile]) {
+        let hashes = self.inputs.files.entry(host.to_owned()).or_default();
+        for file in files {
+            let hash = || file.hash().ok().map(|hash| hash.to_string());
+            hashes.entry(file.path.clone()).or_insert_with(hash);
+        }
+        self.inputs.processors_of_nodes.insert(host.to_owned(), processor.name());
+        self.inputs.real_processor = Processor::Real.name();
+        let release = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
+        release.trim().clone_into(&mut self.inputs.real_kernel);
+        self.warn_of(self.inputs.save_in(&self.folder));
     }
 
     pub(super) fn core_folder(&self, host: &str) -> PathBuf {

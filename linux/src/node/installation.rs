@@ -2,7 +2,7 @@
 
 use super::assertions::OUTPUT_VARIABLE;
 use super::location::{Location, is_executable};
-use super::program::{FirstFile, Occasion, Program, ReadySign, path_in_node};
+use super::program::{FirstFile, Occasion, Program, ReadySign};
 use super::template::host_name;
 use crate::Hosts;
 use crate::kernel::files::{ASSERTIONS_PATH, HOME, Layout, OUTPUT_FOLDER, PreparedFiles};
@@ -77,12 +77,20 @@ impl Installation {
             let describe = |error| format!("`{}` cannot be mounted: {error}", real.display());
             *real = real.canonicalize().map_err(describe)?;
         }
-        let mut path = path_in_node(&program.name);
+        if let Some(first) = self.0.first() {
+            program.container.inherit(&first.program.container);
+        }
+        program.container.locate_root()?;
+        let mut path = program.path_of(&program.name);
+        let is_elsewhere = !program.files.contains_key(&path) && program.has_binary();
         if let Some(real) = mounted_path(&program, &path) {
             if !is_executable(&real) {
                 return Err(format!("the program `{}` is no executable file", real.display()));
             }
-        } else if !program.files.contains_key(&path) && program.has_binary() {
+        } else if is_elsewhere && program.container.root.is_some() {
+            // Only the node's kernel can follow the links of that folder.
+            path = program.name.to_string_lossy().into_owned();
+        } else if is_elsewhere {
             let location = Location::find(&program.name)?;
             let describe =
                 |error| format!("the files of `{}` cannot be read: {error}", location.path);
@@ -112,7 +120,9 @@ impl Installation {
         let program = &self.0[0].program;
         let first_files = program.files.keys().map(|path| (path.clone(), Vec::new())).collect();
         let mounts = Vec::from_iter(program.mounts.clone());
-        let layout = Layout { first_files, mounts, ..Layout::default() };
+        let root = program.container.root.clone();
+        let working_folder = program.container.working_folder.clone();
+        let layout = Layout { first_files, mounts, root, working_folder, ..Layout::default() };
         layout.check().map_err(|reason| format!("the node of this program {reason}"))?;
         Ok(self)
     }
@@ -157,8 +167,6 @@ impl Version {
         let host_name = host_name(hosts, hosts.own);
         let mut variables = BTreeMap::from([
             ("PATH", self.search_path()),
-            ("HOME", HOME.to_owned()),
-            ("USER", USER_NAME.to_owned()),
             ("HOSTNAME", host_name.clone()),
             ("LANG", "C.UTF-8".to_owned()),
             ("TZ", "UTC".to_owned()),
@@ -167,6 +175,11 @@ impl Version {
         let awaits_setup = matches!(self.program.ready, Some(ReadySign::SetupComplete));
         if awaits_setup || !self.program.commands.names.is_empty() {
             variables.insert("ANTITHESIS_OUTPUT_DIR", OUTPUT_FOLDER.to_owned());
+        }
+        let user = self.program.container.user();
+        // The kernel looks up those of other users.
+        if user.is_none() {
+            variables.extend([("HOME", HOME.to_owned()), ("USER", USER_NAME.to_owned())]);
         }
         for (name, value) in &self.program.environment {
             variables.insert(name, value.fill(hosts, hosts.own)?);
@@ -179,6 +192,8 @@ impl Version {
             host_name,
             further_names: Vec::new(),
             processors,
+            processor: self.program.container.processor(),
+            user,
             seed,
             is_client: self.program.is_client,
             lists_calls: false,
@@ -225,6 +240,8 @@ impl Version {
         Ok(Layout {
             first_files,
             mounts: Vec::from_iter(self.program.mounts.clone()),
+            root: self.program.container.root.clone(),
+            working_folder: self.program.container.working_folder.clone(),
             level: self.program.level,
             ..Layout::default()
         })

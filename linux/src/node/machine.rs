@@ -710,7 +710,16 @@ impl Drop for Process {
     fn drop(&mut self) {
         self.abandon_commands();
         self.write_due_cores(with_run(|run| run.now) + Span::nanos(1));
+        with_history(self.node(), |history| {
+            history.latest_life.1.copies = self.kernel.files.copies()
+        });
         with_run(|run| {
+            if let Some(evidence) = &mut run.evidence {
+                let processor = self.version.program.container.processor();
+                let mut files = self.kernel.files.used_files();
+                files.extend(run.nodes[&self.node()].latest_life.1.prepared.used_files.clone());
+                evidence.add_inputs(&self.host, processor, &files);
+            }
             // A refusal drops the machine of its step before the run learns of its end.
             if let Some(evidence) = &mut run.evidence
                 && (evidence.is_run_over || std::thread::panicking())

@@ -20,6 +20,7 @@
 mod assertions;
 mod client;
 mod commands;
+mod container;
 mod evidence;
 mod facts;
 mod file_activities;

@@ -19,8 +19,6 @@ use std::{panic, thread};
 const TIME_LIMIT: Span = Span::secs(600);
 /// By default, a run begins an hour later.
 const START_TIME: WallTime = WallTime((1_700_000_000 - 3_600) * 1_000_000_000);
-/// It looks a program up in the `PATH` of the node.
-const LAUNCHER: &str = "/usr/bin/env";
 
 impl Program {
     /// Runs this command line before the first life, with the program's environment and files. It must end with status 0, and
@@ -58,7 +56,7 @@ impl Version {
         let node = hosts.own;
         let seed = node.0.into();
         let mut launch = self.launch(&hosts, seed)?;
-        launch.command = vec![LAUNCHER.to_owned()];
+        launch.command.clear();
         for word in &self.program.preparation {
             launch.command.push(word.fill(&hosts, node)?);
         }

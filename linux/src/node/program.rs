@@ -1,6 +1,7 @@
 //! The description of a program.
 
 use super::commands::Commands;
+use super::container::Container;
 use super::machine::MAX_START_TIME;
 use super::template::Template;
 use crate::kernel::files::HOME;
@@ -11,7 +12,7 @@ use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
-/// An unchanged Linux program with its arguments, environment and first files. It runs in `/home/node`.
+/// An unchanged Linux program with its arguments, environment and first files. By default, it runs in `/home/node`.
 ///
 /// Arguments, values of the environment, and texts of files can name nodes:
 ///
@@ -54,6 +55,7 @@ pub struct Program {
     /// The real paths, by those that the node sees.
     pub(super) mounts: BTreeMap<String, PathBuf>,
     pub(super) processors: u8,
+    pub(super) container: Container,
     pub(super) level: Level,
     pub(super) ready: Option<ReadySign>,
     /// Without a sign, the node counts as ready after this time.
@@ -162,6 +164,7 @@ impl Program {
             files: BTreeMap::new(),
             mounts: BTreeMap::new(),
             processors: 1,
+            container: Container::default(),
             level: Level::Linux,
             ready: None,
             assumed_start_time: Span::ZERO,
@@ -270,19 +273,19 @@ impl Program {
     #[track_caller]
     pub fn file(mut self, path: &str, text: impl AsRef<str>) -> Self {
         let text = parse(&format!("the file `{path}`"), text.as_ref(), "raw_file");
-        self.files.insert(path_in_node(Path::new(path)), FirstFile::Text(text));
+        self.files.insert(self.path_of(Path::new(path)), FirstFile::Text(text));
         self
     }
 
     /// Like [`Self::file`], for bytes without placeholders.
     pub fn raw_file(mut self, path: &str, bytes: impl AsRef<[u8]>) -> Self {
-        self.files.insert(path_in_node(Path::new(path)), FirstFile::Raw(bytes.as_ref().into()));
+        self.files.insert(self.path_of(Path::new(path)), FirstFile::Raw(bytes.as_ref().into()));
         self
     }
 
     /// Lets the node read a real file or folder at the path `seen`. It cannot change them.
     pub fn mount(mut self, real: impl Into<PathBuf>, seen: &str) -> Self {
-        self.mounts.insert(path_in_node(Path::new(seen)), real.into());
+        self.mounts.insert(self.path_of(Path::new(seen)), real.into());
         self
     }
 

@@ -149,6 +149,7 @@ impl Run {
         let mut inherited = std::mem::take(&mut history.latest_life.1.first_files);
         inherited.retain(|(path, _)| !is_replaced(Path::new(path), layout));
         layout.first_files.extend(inherited);
+        layout.copies = std::mem::take(&mut history.latest_life.1.copies);
         layout.listing_seed = history.latest_life.1.listing_seed;
         history.latest_life = (life, layout.clone());
     }

@@ -2,7 +2,6 @@
 
 use super::raw;
 use super::thread::{Event, Lost, Tracee};
-use std::arch::x86_64::{__cpuid_count, CpuidResult};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Trapped {
@@ -48,40 +47,13 @@ impl Tracee {
 
     #[expect(clippy::cast_possible_truncation, reason = "`cpuid` ignores the upper halves, too")]
     fn finish_cpuid(&mut self) {
-        let result = cpuid(self.registers.rax as u32, self.registers.rcx as u32);
-        self.registers.rax = result.eax.into();
-        self.registers.rbx = result.ebx.into();
-        self.registers.rcx = result.ecx.into();
-        self.registers.rdx = result.edx.into();
+        let [eax, ebx, ecx, edx] =
+            self.processor.cpuid(self.registers.rax as u32, self.registers.rcx as u32);
+        self.registers.rax = eax.into();
+        self.registers.rbx = ebx.into();
+        self.registers.rcx = ecx.into();
+        self.registers.rdx = edx.into();
         self.registers.rip += 2;
         self.has_changed = true;
     }
-}
-
-/// Describes the real processor, without the number of the core and without the instructions that no run could repeat.
-fn cpuid(leaf: u32, subleaf: u32) -> CpuidResult {
-    const RDRAND: u32 = 1 << 30;
-    const RDSEED: u32 = 1 << 18;
-    const TRANSACTIONS: u32 = 1 << 4 | 1 << 11;
-    const RDPID: u32 = 1 << 22;
-    const TIMED_PAUSES: u32 = 1 << 5;
-    let was_trapped = raw::allow_own_cpuid();
-    let mut result = __cpuid_count(leaf, subleaf);
-    if was_trapped {
-        raw::trap_own_cpuid();
-    }
-    match leaf {
-        1 => {
-            result.ebx &= 0x00ff_ffff;
-            result.ecx &= !RDRAND;
-        }
-        7 if subleaf == 0 => {
-            result.ebx &= !(RDSEED | TRANSACTIONS);
-            result.ecx &= !(RDPID | TIMED_PAUSES);
-        }
-        0xb | 0x1f | 0x8000_0026 => result.edx = 0,
-        0x1a | 0x8000_001e => result = CpuidResult { eax: 0, ebx: 0, ecx: 0, edx: 0 },
-        _ => {}
-    }
-    result
 }

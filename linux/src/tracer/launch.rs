@@ -1,13 +1,15 @@
 //! Starts a program so that nothing of the real computer can change its run.
 
+use super::loader::copy_for_other_loader;
 use super::process::TracedProcess;
 use super::raw::{self, ARCH_SET_CPUID, Preparation};
 use super::thread::{Lost, Tracee, forbidden};
 use super::vdso::{self, PAGE_BYTES, SCRATCH_ADDRESS, Vdso};
-use super::{Filter, REMEDY, errno, flags, word};
+use super::{Filter, Processor, REMEDY, errno, flags, word};
 use libc::*;
 use nix::errno::Errno;
 use nix::sys::ptrace::{self, Options};
+use std::collections::BTreeMap;
 use std::ffi::CString;
 use std::fs::File;
 use std::os::fd::AsFd;
@@ -17,6 +19,12 @@ pub(crate) const STACK_BYTES: u64 = 8 << 20;
 /// The private memory that a process can write to. It includes the whole stack of each thread, but no large mapping with
 /// `MAP_NORESERVE`.
 const MAX_DATA_BYTES: u64 = 16 << 30;
+/// The entries of the auxiliary vector, in their order. Each version of Linux has other ones.
+#[rustfmt::skip]
+const AUXILIARY_KINDS: [u64; 21] = [
+    AT_SYSINFO_EHDR, AT_MINSIGSTKSZ, AT_HWCAP, AT_PAGESZ, AT_CLKTCK, AT_PHDR, AT_PHENT, AT_PHNUM, AT_BASE, AT_FLAGS, AT_ENTRY,
+    AT_UID, AT_EUID, AT_GID, AT_EGID, AT_SECURE, AT_RANDOM, AT_HWCAP2, AT_EXECFN, AT_PLATFORM, AT_NULL,
+];
 
 /// A program, and what it finds on its stack.
 pub(crate) struct Image<'a> {
@@ -26,7 +34,11 @@ pub(crate) struct Image<'a> {
     pub(crate) arguments: &'a [CString],
     pub(crate) environment: &'a [CString],
     pub(crate) random_bytes: &'a [u8],
+    /// `None` if Linux takes the loader that the program names.
+    pub(crate) loader: Option<&'a File>,
     pub(crate) user: u32,
+    pub(crate) group: u32,
+    pub(crate) processor: Processor,
 }
 
 /// Returns a process whose thread is at its first instruction, or the error of `execve`.
@@ -39,8 +51,12 @@ pub(crate) fn launch(
     let environment = Vec::from_iter(image.environment.iter().map(CString::as_c_str));
     // The size of the stack decides where mappings begin.
     let limits = [(RLIMIT_STACK, STACK_BYTES), (RLIMIT_DATA, MAX_DATA_BYTES), (RLIMIT_CORE, 0)];
+    let copy = image.loader.map(|_| copy_for_other_loader(image.file)).transpose();
+    let copy = copy.map_err(|error| Lost(format!("cannot be copied for its loader: {error}")))?;
+    let program = copy.as_deref().unwrap_or(image.file);
+    let loader = image.loader.map(File::as_fd);
     let spawned =
-        raw::spawn(image.file.as_fd(), vdso.file.as_fd(), [&arguments, &environment], &limits);
+        raw::spawn(program.as_fd(), loader, vdso.file.as_fd(), [&arguments, &environment], &limits);
     let id = match spawned {
         Ok(id) => id,
         Err((Preparation::Execute, error)) => return refusal(errno(error.into_raw())).map(Err),
@@ -59,7 +75,7 @@ pub(crate) fn launch(
         }
     };
     let process = TracedProcess::new(id);
-    let mut tracee = Tracee::adopt(id, id)?;
+    let mut tracee = Tracee::adopt(id, id, image.processor)?;
     tracee.finish_call(Ok(0));
     let options = Options::PTRACE_O_EXITKILL
         | Options::PTRACE_O_TRACESECCOMP
@@ -127,37 +143,42 @@ impl Tracee {
         self.require(Sysno::seccomp, &[mode, 0, SCRATCH_ADDRESS]).map(drop)
     }
 
-    /// Replaces the facts that Linux has put after the arguments and the environment. All of that moves down the stack, to make
-    /// room for the path of the program.
+    /// Replaces the facts that Linux has put after the arguments and the environment. Above them lie the random bytes, whose place
+    /// is the same on each computer. The path of the program goes below those.
     fn rewrite_auxiliary_vector(&mut self, image: &Image<'_>) -> Result<(), Errno> {
         let memory = self.memory();
         let old_stack = word(self.registers.rsp);
         let argument_count: usize = memory.read(old_stack)?;
-        let path = image.path.as_bytes_with_nul();
-        // The stack stays aligned.
-        let stack = old_stack - path.len().next_multiple_of(16);
         let mut words: Vec<u64> =
             memory.read_array(old_stack, 1 + argument_count + 1 + image.environment.len() + 1)?;
-        let mut path_index = None;
-        loop {
-            let [kind, mut value]: [u64; 2] = memory.read(old_stack + 8 * words.len())?;
-            match kind {
-                AT_RANDOM => memory.write_bytes(word(value), image.random_bytes)?,
-                AT_SYSINFO_EHDR => value = vdso::ADDRESS as u64,
-                AT_UID | AT_EUID | AT_GID | AT_EGID => value = image.user.into(),
-                AT_EXECFN => path_index = Some(words.len() + 1),
-                _ => {}
-            }
+        let mut real_values = BTreeMap::new();
+        let mut next = old_stack + 8 * words.len();
+        while !real_values.contains_key(&AT_NULL) {
+            let [kind, value]: [u64; 2] = memory.read(next)?;
+            real_values.insert(kind, value);
+            next += 16;
+        }
+        let random_address = word(*real_values.get(&AT_RANDOM).ok_or(Errno::EINVAL)?);
+        let path = image.path.as_bytes_with_nul();
+        let path_address = random_address - path.len();
+        for kind in AUXILIARY_KINDS {
+            let value = match kind {
+                AT_SYSINFO_EHDR => vdso::ADDRESS as u64,
+                AT_UID | AT_EUID => image.user.into(),
+                AT_GID | AT_EGID => image.group.into(),
+                AT_SECURE => 0,
+                AT_EXECFN => path_address as u64,
+                _ => image
+                    .processor
+                    .auxiliary_value(kind, real_values.get(&kind).copied().unwrap_or(0)),
+            };
             words.extend([kind, value]);
-            if kind == AT_NULL {
-                break;
-            }
         }
-        if let Some(index) = path_index {
-            words[index] = (stack + 8 * words.len()) as u64;
-        }
+        let stack = (path_address - 8 * words.len()) / 16 * 16;
         self.registers.rsp = stack as u64;
         self.has_changed = true;
-        memory.write_bytes(stack, &[bytemuck::cast_slice(&words), path].concat())
+        memory.write_bytes(old_stack, &vec![0; random_address - old_stack])?;
+        memory.write_bytes(stack, bytemuck::cast_slice(&words))?;
+        memory.write_bytes(path_address, &[path, image.random_bytes].concat())
     }
 }

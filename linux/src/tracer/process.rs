@@ -1,5 +1,6 @@
 //! One real process, and the start and end of its threads.
 
+use super::loader::original_of;
 use super::raw::{self, Until};
 use super::thread::{Lost, Tracee};
 use super::vdso::{CALL_ADDRESS, SCRATCH_ADDRESS};
@@ -139,7 +140,7 @@ impl Tracee {
     }
 
     fn adopt_child(&self, id: Pid, start: Start) -> Result<Self, Lost> {
-        let mut child = Self::adopt(id, self.group)?;
+        let mut child = Self::adopt(id, self.group, self.processor)?;
         child.registers = self.registers;
         if let Some(stack) = start.stack {
             child.registers.rsp = stack as u64;
@@ -186,7 +187,7 @@ impl Mapping {
 
     pub(super) fn is_system_library(&self) -> bool {
         let file_name = self.name.rsplit('/').next().unwrap_or_default();
-        let starts = ["libc.so", "libc-2", "libpthread", "libstdc++", "ld-linux"];
+        let starts = ["libc.so", "libc-2", "libpthread", "libstdc++", "ld-linux", "ld-musl"];
         starts.iter().any(|start| file_name.starts_with(start))
     }
 
@@ -204,13 +205,14 @@ impl Mapping {
         let device =
             makedev(u32::from_str_radix(major, 16).ok()?, u32::from_str_radix(minor, 16).ok()?);
         let inode = fields.next()?.parse().ok()?;
+        let name = fields.next().unwrap_or_default().trim_start();
         Some(Self {
             addresses: usize::from_str_radix(start, 16).ok()?
                 ..usize::from_str_radix(end, 16).ok()?,
             permissions,
             offset,
             file: (device, inode),
-            name: fields.next().unwrap_or_default().trim_start().to_owned(),
+            name: original_of(name, inode).unwrap_or_else(|| name.to_owned()),
         })
     }
 }

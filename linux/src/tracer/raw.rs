@@ -131,6 +131,15 @@ pub(super) fn trap_own_cpuid() {
     }
 }
 
+/// Returns true if this processor and this kernel can let `cpuid` trap.
+pub(super) fn can_trap_cpuid() -> bool {
+    // SAFETY: The calls use no memory, and the second one sets the mode that the thread has.
+    unsafe {
+        syscall!(Sysno::arch_prctl, ARCH_GET_CPUID, 0)
+            .is_ok_and(|mode| syscall!(Sysno::arch_prctl, ARCH_SET_CPUID, mode).is_ok())
+    }
+}
+
 /// Returns true if `cpuid` has trapped in this thread until now.
 pub(super) fn allow_own_cpuid() -> bool {
     // SAFETY: The calls use no memory.
@@ -178,9 +187,10 @@ pub(super) enum Preparation {
 }
 
 /// Starts a program in a traced child, which stops before its first instruction and dies with this thread. Its only descriptor
-/// is 0, for `shared`. Its process group is its own, so that a terminal sends it no signals.
+/// is 0, for `shared`. While Linux loads the program, 2 is open for `loader`. Its process group is its own, so that a terminal sends it no signals.
 pub(super) fn spawn(
     program: BorrowedFd<'_>,
+    loader: Option<BorrowedFd<'_>>,
     shared: BorrowedFd<'_>,
     [arguments, environment]: [&[&CStr]; 2],
     limits: &[(c_uint, u64)],
@@ -209,7 +219,11 @@ pub(super) fn spawn(
             }
             _ = syscall!(Sysno::dup2, shared.as_raw_fd(), 0);
             _ = syscall!(Sysno::dup3, program.as_raw_fd(), 1, libc::O_CLOEXEC);
-            _ = syscall!(Sysno::close_range, 2, c_uint::MAX, 0);
+            _ = match loader {
+                Some(loader) => syscall!(Sysno::dup3, loader.as_raw_fd(), 2, libc::O_CLOEXEC),
+                None => syscall!(Sysno::close, 2),
+            };
+            _ = syscall!(Sysno::close_range, 3, c_uint::MAX, 0);
             _ = syscall!(Sysno::prctl, libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
             syscall!(Sysno::personality, libc::ADDR_NO_RANDOMIZE)
                 .map_err(during(Preparation::FixAddresses))?;

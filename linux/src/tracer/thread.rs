@@ -5,7 +5,7 @@ use super::raw::{self, Until};
 use super::signal::SignalInfo;
 use super::spin::Suspicion;
 use super::vdso::{CALL_ADDRESS, SCRATCH_ADDRESS};
-use super::{Memory, errno, word};
+use super::{Memory, Processor, errno, word};
 use libc::{SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSTOP, SIGTRAP, c_int, user_regs_struct};
 use nix::errno::Errno;
 use nix::sys::ptrace;
@@ -67,6 +67,7 @@ pub(crate) struct Tracee {
     pub(super) group: Pid,
     /// True for the first thread of a process.
     pub(super) is_first: bool,
+    pub(super) processor: Processor,
     pub(super) registers: user_regs_struct,
     /// True if the thread does not have `registers` yet.
     pub(super) has_changed: bool,
@@ -77,13 +78,14 @@ pub(crate) struct Tracee {
 
 impl Tracee {
     /// Waits for the first stop of a new thread.
-    pub(super) fn adopt(thread: Pid, group: Pid) -> Result<Self, Lost> {
+    pub(super) fn adopt(thread: Pid, group: Pid, processor: Processor) -> Result<Self, Lost> {
         raw::wait(thread)?;
         let registers = ptrace::getregs(thread).map_err(Lost::after)?;
         Ok(Self {
             thread,
             group,
             is_first: true,
+            processor,
             registers,
             has_changed: false,
             is_at_signal: true,

@@ -1,6 +1,7 @@
 //! `interregnum replay`: repeats one run exactly, and prints its trace.
 
 mod cores;
+mod inputs;
 mod trace_printer;
 
 use crate::args::{ReplayArgs, TraceFormat};
@@ -233,7 +234,9 @@ fn print_result(
     }
     match args.fingerprint.filter(|expected| *expected != outcome.fingerprint) {
         Some(expected) if !is_unrepeatable(outcome) => {
-            report_difference(program, outcome, expected, io)
+            let causes =
+                system.has_real_programs().then(|| inputs::possible_causes(loaded, outcome.seed));
+            report_difference(program, outcome, expected, causes, io)
         }
         _ => Exit::of_verdict(summary.verdict()),
     }
@@ -245,11 +248,16 @@ fn report_difference(
     program: &Program,
     outcome: &Outcome,
     expected: Fingerprint,
+    causes_of_programs: Option<Vec<String>>,
     io: &mut Io,
 ) -> Exit {
     let Outcome { fingerprint, seed, .. } = outcome;
     let message =
         format!("this is not the same run: its fingerprint is {fingerprint}, expected {expected}");
+    if let Some(causes) = causes_of_programs {
+        io.print_error_lines(&[vec![message], causes].concat());
+        return Exit::Usage;
+    }
     let version = program.version_parts();
     if version.is_exact() {
         io.print_error_lines(&[

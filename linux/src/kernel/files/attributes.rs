@@ -5,8 +5,8 @@ use super::paths::UserPath;
 use super::processes::Part;
 use super::transfers::device_of;
 use super::tree::Node;
+use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Outcome};
-use crate::kernel::{Kernel, USER};
 use interregnum_core::WallTime;
 use interregnum_files::Attributes;
 use libc::*;
@@ -32,7 +32,7 @@ pub(super) fn file_of(kernel: &Kernel, call: &Call, fd: c_int) -> Outcome<Node> 
 }
 
 fn change(kernel: &mut Kernel, node: Node, edit: impl FnOnce(&mut Attributes)) -> Outcome {
-    match node {
+    match kernel.files.make_changeable(node)? {
         Node::Own(file) => {
             let mut attributes = kernel.files.store.inode(file).attributes.clone();
             edit(&mut attributes);
@@ -129,12 +129,16 @@ pub(in crate::kernel) fn fchownat(kernel: &mut Kernel, call: &mut Call) -> Outco
     keep_owner(kernel, node, owner, group)
 }
 
+/// Files have no owners of their own, so this only checks the rights.
 fn keep_owner(kernel: &Kernel, node: Node, owner: c_int, group: c_int) -> Outcome {
-    if let Node::Real(_) = node {
+    if matches!(node, Node::Real(_)) && !kernel.files.tree.is_of_root(node) {
         return Err(Errno::EROFS.into());
     }
-    for id in [owner, group] {
-        if id != -1 && (id.cast_unsigned() != USER || kernel.status(node).owner != USER) {
+    let caller = kernel.present_owner();
+    let is_own = kernel.status(node).owner == caller;
+    for (id, own_id) in [(owner, caller.user), (group, caller.group)] {
+        let is_allowed = caller.is_root() || (is_own && id.cast_unsigned() == own_id);
+        if id != -1 && !is_allowed {
             return Err(Errno::EPERM.into());
         }
     }

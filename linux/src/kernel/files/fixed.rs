@@ -111,6 +111,7 @@ pub(super) const FIXED_FILES: &[FixedFile] = &[
     fixed("/proc/sys/fs/file-max", Source::Text("262144\n")),
     fixed("/proc/sys/fs/inotify/max_user_instances", Source::Text("128\n")),
     fixed("/proc/sys/fs/inotify/max_user_watches", Source::Text("65536\n")),
+    fixed("/proc/sys/kernel/cap_last_cap", Source::Text("40\n")),
     fixed("/proc/sys/kernel/hostname", Source::Made(host_name)),
     fixed("/proc/sys/kernel/osrelease", Source::Made(|_| format!("{RELEASE}\n"))),
     fixed("/proc/sys/kernel/pid_max", Source::Text("4194304\n")),
@@ -222,11 +223,12 @@ fn users(_: &Kernel) -> String {
 
 fn processors(kernel: &Kernel) -> String {
     let count = kernel.launch.processors;
+    let flags = kernel.launch.processor.flags();
     let mut text = String::new();
     for number in 0..count {
         _ = writeln!(text, "processor\t: {number}\nmodel name\t: Simulated\ncpu MHz\t\t: 1000.000");
         _ = writeln!(text, "physical id\t: 0\nsiblings\t: {count}\ncore id\t\t: {number}");
-        _ = writeln!(text, "cpu cores\t: {count}\nflags\t\t: fpu tsc cmov mmx sse sse2\n");
+        _ = writeln!(text, "cpu cores\t: {count}\nflags\t\t: {flags}\n");
     }
     text
 }

@@ -2,8 +2,9 @@
 
 use super::file_systems::MOUNTED;
 use super::fixed::FIXED_FILES;
+use super::paths::MAX_LINKS;
 use super::tree::{Node, Tree};
-use super::{Files, PreparedFiles};
+use super::{FileCopy, Files, PreparedFiles};
 use interregnum_files::{FileId, FirstFiles, Kind, Level};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -25,6 +26,8 @@ pub(super) const SYSTEM_FOLDERS: [&str; 9] =
     ["bin", "etc", "lib", "lib32", "lib64", "libx32", "opt", "sbin", "usr"];
 const EMPTY_FOLDERS: [&str; 7] =
     ["/data", "/srv", "/tmp", "/var/cache", "/var/lib", "/var/log", "/var/tmp"];
+/// A root folder can bring its own users.
+const FILES_OF_USERS: [&str; 2] = ["/etc/group", "/etc/passwd"];
 /// Linux keeps these in memory, so a power failure empties them.
 const VOLATILE_FOLDERS: [&str; 2] = ["/dev/shm", "/run"];
 
@@ -36,6 +39,12 @@ pub(crate) struct Layout {
     pub(crate) first_files: Vec<(String, Vec<u8>)>,
     /// Real files and folders that the node can read besides those of the system, each after the path at which it sees them.
     pub(crate) mounts: Vec<(String, PathBuf)>,
+    /// The real folder that the node sees in place of those of the system. It has no symbolic links in its path.
+    pub(crate) root: Option<PathBuf>,
+    /// The files of that folder that earlier lives have made their own.
+    pub(crate) copies: Vec<FileCopy>,
+    /// `None` stands for [`HOME`].
+    pub(crate) working_folder: Option<String>,
     /// They are the same in all lives.
     pub(crate) prepared: Arc<PreparedFiles>,
     /// It is the same in all lives.
@@ -59,7 +68,8 @@ impl Layout {
     pub(super) fn build(&self) -> Result<(FirstFiles, Tree), String> {
         let files = FirstFiles::with_separate_syncs(self.level, self.listing_seed);
         let mut builder = Builder { files, tree: Tree::new() };
-        builder.add_system()?;
+        builder.add_system(self.root.as_deref())?;
+        builder.tree.home = builder.folder(self.working_folder.as_deref().unwrap_or(HOME))?;
         // A mount may lie inside one with a shorter path.
         let mut mounts: Vec<_> = self.mounts.iter().collect();
         mounts.sort_by_key(|(path, _)| path.len());
@@ -75,7 +85,7 @@ impl Layout {
             // Programs often replace their configuration through a temporary file beside it.
             builder.tree.read_only.remove(&folder);
         }
-        self.prepared.add_to(&mut builder.files)?;
+        self.prepared.add_to(&mut builder.files, &mut builder.tree)?;
         // After a preparation, only an upgrade brings other first files.
         let is_new = |file: &&(String, Vec<u8>)| !self.prepared.first_files.contains(file);
         for (path, bytes) in self.first_files.iter().filter(is_new) {
@@ -87,25 +97,46 @@ impl Layout {
             })?;
             builder.files.fill(file, bytes);
         }
+        if self.root.is_some() {
+            for copy in &self.copies {
+                copy.add_to(&mut builder.files);
+            }
+            builder.tree.copies.clone_from(&self.copies);
+            builder.tree.lay_over_root(&builder.files);
+        }
         Ok((builder.files, builder.tree))
     }
 }
 
 impl Builder {
-    fn add_system(&mut self) -> Result<(), String> {
-        for name in SYSTEM_FOLDERS {
-            let path = Path::new("/").join(name);
-            if let Some(entry) = self.tree.real.add_system_folder(name.as_bytes(), path) {
-                self.attach(FileId::ROOT, name.as_bytes(), Node::Real(entry));
+    fn add_system(&mut self, root: Option<&Path>) -> Result<(), String> {
+        if let Some(root) = root {
+            let entry = self.tree.real.add_root(root);
+            let entry =
+                entry.ok_or_else(|| format!("has lost its root folder `{}`", root.display()))?;
+            self.tree.covered.insert(FileId::ROOT, entry);
+            self.tree.has_root = true;
+        } else {
+            for name in SYSTEM_FOLDERS {
+                let path = Path::new("/").join(name);
+                if let Some(entry) = self.tree.real.add_system_folder(name.as_bytes(), path) {
+                    self.attach(FileId::ROOT, name.as_bytes(), Node::Real(entry));
+                }
             }
+        }
+        for path in ["/dev", "/proc", "/sys"] {
+            self.tree.hidden.insert((FileId::ROOT, path.as_bytes()[1..].into()));
+            let folder = self.folder(path)?;
+            self.tree.read_only.insert(folder);
         }
         for (index, fixed) in FIXED_FILES.iter().enumerate() {
             let (folder, name) = self.place(fixed.path)?;
-            self.attach(folder, name, Node::Fixed(index));
-        }
-        for path in ["/dev", "/proc", "/sys"] {
-            let folder = self.folder(path)?;
-            self.tree.read_only.insert(folder);
+            let is_replaced = self.tree.has_root
+                && FILES_OF_USERS.contains(&fixed.path)
+                && self.tree.find_beneath(folder, name).is_some();
+            if !is_replaced {
+                self.attach(folder, name, Node::Fixed(index));
+            }
         }
         for path in EMPTY_FOLDERS {
             self.folder(path)?;
@@ -118,7 +149,7 @@ impl Builder {
             let folder = self.folder(system.mount_point)?;
             self.tree.mount_points.insert(folder, system);
         }
-        self.tree.home = self.folder(HOME)?;
+        self.folder(HOME)?;
         self.tree.processes = self.folder("/proc")?;
         Ok(())
     }
@@ -146,13 +177,39 @@ impl Builder {
 
     /// Creates own folders. Where the node has a real folder, the own one shows its content.
     fn folder(&mut self, path: &str) -> Result<FileId, String> {
-        let mut folder = FileId::ROOT;
+        self.folder_from(FileId::ROOT, path, 0)
+    }
+
+    fn folder_from(
+        &mut self,
+        start: FileId,
+        path: &str,
+        link_count: u32,
+    ) -> Result<FileId, String> {
+        let mut folder = if path.starts_with('/') { FileId::ROOT } else { start };
         for name in path.split('/').filter(|name| !matches!(*name, "" | ".")).map(str::as_bytes) {
             let parent = folder;
             if let Some(Node::Fixed(index)) = self.tree.find_beneath(parent, name)
                 && let Some(target) = FIXED_FILES[index].link_target()
             {
                 folder = self.folder(target)?;
+                continue;
+            }
+            if name == b".." {
+                folder = self.files.store().inode(parent).parent;
+                continue;
+            }
+            if let Some(node @ Node::Real(entry)) = self.tree.find_beneath(parent, name)
+                && self.tree.is_of_root(node)
+                && let Some(target) = self.tree.real.entry(entry).link_target.clone()
+            {
+                if link_count == MAX_LINKS {
+                    return Err(format!(
+                        "cannot have the folder `{path}`, because its links form a loop"
+                    ));
+                }
+                folder =
+                    self.folder_from(parent, &String::from_utf8_lossy(&target), link_count + 1)?;
                 continue;
             }
             let is_new = self.files.find(parent, name).is_none();
@@ -165,7 +222,11 @@ impl Builder {
                 && let Some(real) = self.tree.real.as_folder(entry)
             {
                 self.tree.covered.insert(folder, real);
-                self.tree.read_only.insert(folder);
+                if self.tree.covers_part_of_root(folder) {
+                    self.files.set_mode(folder, self.tree.real.entry(real).mode & 0o777);
+                } else {
+                    self.tree.read_only.insert(folder);
+                }
             }
         }
         Ok(folder)

@@ -17,6 +17,7 @@ mod prepared;
 mod processes;
 mod real;
 mod regular;
+mod root;
 mod saving;
 pub(super) mod status;
 pub(super) mod syncs;
@@ -31,6 +32,8 @@ pub(crate) use layout::{HOME, Layout, within_home};
 pub(super) use open::{Executable, OpenFile};
 pub(super) use paths::ProcessFiles;
 pub(crate) use prepared::PreparedFiles;
+pub(crate) use real::{UsedFile, hash_of_file};
+pub(crate) use root::FileCopy;
 pub(super) use syncs::{SyncKind, SyncWait};
 
 use super::call::Stop;

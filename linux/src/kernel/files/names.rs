@@ -43,8 +43,8 @@ impl Kernel {
     }
 
     /// Returns the file that a name stands for, if the name can be taken away.
-    fn removable_file(&self, node: Node) -> Outcome<FileId> {
-        match node {
+    fn removable_file(&mut self, node: Node) -> Outcome<FileId> {
+        match self.files.make_changeable(node)? {
             Node::Own(file) if self.files.tree.is_pinned(file) => Err(Errno::EBUSY.into()),
             Node::Own(file) => Ok(file),
             _ => Err(Errno::EROFS.into()),
@@ -52,14 +52,16 @@ impl Kernel {
     }
 
     /// Checks that a name can be removed, or replaced by a folder or by another kind of file.
-    fn replaceable_file(&self, node: Node, is_for_folder: bool) -> Outcome<FileId> {
+    fn replaceable_file(&mut self, node: Node, is_for_folder: bool) -> Outcome<FileId> {
         match (self.is_folder(node), is_for_folder) {
             (true, false) => return Err(Errno::EISDIR.into()),
             (false, true) => return Err(Errno::ENOTDIR.into()),
             _ => {}
         }
         let file = self.removable_file(node)?;
-        if self.files.store.inode(file).entries.is_empty() {
+        if self.files.store.inode(file).entries.is_empty()
+            && self.names_beneath(Node::Own(file)).is_empty()
+        {
             Ok(file)
         } else {
             Err(Errno::ENOTEMPTY.into())
@@ -176,6 +178,7 @@ fn add_name(kernel: &mut Kernel, old: &UserPath, new: &UserPath, flags: c_int) -
         return Err(Errno::ENOENT.into());
     }
     let folder = kernel.changeable_folder(&place)?;
+    let node = kernel.files.make_changeable(node)?;
     let Node::Own(file) = node else { return Err(Errno::EXDEV.into()) };
     if kernel.file_system_of_own(file) != kernel.file_system_of_own(folder) {
         return Err(Errno::EXDEV.into());
@@ -298,6 +301,10 @@ fn move_name(kernel: &mut Kernel, old: &UserPath, new: &UserPath, flags: c_int) 
     let old_folder = kernel.changeable_folder(&from)?;
     let new_folder = kernel.changeable_folder(&to)?;
     let file = kernel.removable_file(node)?;
+    // So does the overlay file system of a container. `mv` then copies the folder.
+    if kernel.files.tree.covers_part_of_root(file) {
+        return Err(Errno::EXDEV.into());
+    }
     if kernel.is_within(new_folder, file) {
         return Err(Errno::EINVAL.into());
     }

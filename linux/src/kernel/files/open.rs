@@ -98,10 +98,7 @@ fn open_path(
         Some(Node::Process(owner, Part::Object(number))) if flags & O_DIRECTORY == 0 => {
             return reopen(kernel, path.process, kernel.object_id(owner, number)?, flags);
         }
-        Some(node) => {
-            prepare(kernel, &place, node, flags)?;
-            node
-        }
+        Some(node) => prepare(kernel, &place, node, flags)?,
         None if flags & O_CREAT != 0 => {
             Node::Own(kernel.create(path.process, &place, Kind::Regular, mode)?)
         }
@@ -123,14 +120,14 @@ fn reopen(kernel: &mut Kernel, process: Pid, id: ObjectId, flags: c_int) -> Outc
     kernel.reopen_pipe(process, id, flags)
 }
 
-/// Checks that an existing file can be opened, and truncates it if the flags say so.
-fn prepare(kernel: &mut Kernel, place: &Place, node: Node, flags: c_int) -> Outcome<()> {
+/// Checks that an existing file can be opened, and truncates it if the flags say so. Returns the file to open.
+fn prepare(kernel: &mut Kernel, place: &Place, node: Node, flags: c_int) -> Outcome<Node> {
     let kind = kernel.type_of(node);
     if kind != S_IFDIR && (place.must_be_folder || flags & O_DIRECTORY != 0) {
         return Err(Errno::ENOTDIR.into());
     }
     if flags & O_PATH != 0 {
-        return Ok(());
+        return Ok(node);
     }
     let mut wanted = match flags & O_ACCMODE {
         O_RDONLY => R_OK,
@@ -146,16 +143,17 @@ fn prepare(kernel: &mut Kernel, place: &Place, node: Node, flags: c_int) -> Outc
         S_IFDIR if wanted & W_OK != 0 || flags & O_CREAT != 0 => return Err(Errno::EISDIR.into()),
         _ => kernel.require_access(node, wanted)?,
     }
-    match node {
-        Node::Own(file) if flags & O_TRUNC != 0 && kind == S_IFREG => {
-            kernel.await_writer(file)?;
-            kernel.require_disk_for_file(FileOperation::Change, file)?;
-            kernel.change_files(|files| files.resize(file, 0))?;
-            kernel.tell_watchers(file, IN_MODIFY);
-            Ok(())
-        }
-        _ => Ok(()),
+    let node = if wanted & W_OK == 0 { node } else { kernel.files.make_changeable(node)? };
+    if let Node::Own(file) = node
+        && flags & O_TRUNC != 0
+        && kind == S_IFREG
+    {
+        kernel.await_writer(file)?;
+        kernel.require_disk_for_file(FileOperation::Change, file)?;
+        kernel.change_files(|files| files.resize(file, 0))?;
+        kernel.tell_watchers(file, IN_MODIFY);
     }
+    Ok(node)
 }
 
 pub(in crate::kernel) fn memfd_create(kernel: &mut Kernel, call: &mut Call) -> Outcome {
@@ -254,6 +252,26 @@ impl Kernel {
             Node::Fixed(_) | Node::Process(..) => return Err(Errno::EACCES.into()),
         };
         Ok(Executable { path: String::from_utf8_lossy(&self.path_of(node)).into_owned(), file })
+    }
+
+    pub(in crate::kernel) const fn has_root(&self) -> bool {
+        self.files.tree.has_root
+    }
+
+    /// Returns the content of a file such as `/etc/passwd`.
+    pub(in crate::kernel) fn read_whole_file(
+        &mut self,
+        process: Pid,
+        path: &str,
+    ) -> Outcome<Vec<u8>> {
+        let node = self.find(&UserPath { process, folder: AT_FDCWD, text: path.into() }, 0)?;
+        match node {
+            _ if self.type_of(node) != S_IFREG => Err(Errno::EINVAL.into()),
+            Node::Own(file) => self.files.read(file, 0, usize::MAX),
+            Node::Real(id) => self.files.tree.real.entry(id).read(),
+            Node::Fixed(index) => Ok(self.read_fixed_file(index).into_bytes()),
+            Node::Process(..) => Err(Errno::EINVAL.into()),
+        }
     }
 
     /// The descriptor that `memfd_create` returns does not count.

@@ -12,7 +12,7 @@ use nix::errno::Errno;
 /// It includes the final zero.
 pub(super) const MAX_PATH_BYTES: usize = 4096;
 pub(super) const MAX_NAME_BYTES: usize = 255;
-const MAX_LINKS: u32 = 40;
+pub(super) const MAX_LINKS: u32 = 40;
 
 /// The working folder and the `umask`. A child gets a copy.
 #[derive(Clone)]
@@ -146,6 +146,9 @@ impl Kernel {
             let node = self.step(folder, name)?;
             place = Place { folder, name: name.to_vec(), node, must_be_folder: false };
             let Some(node) = node else { continue };
+            if let Node::Real(real) = node {
+                self.files.tree.real.entry(real).note_use();
+            }
             let treatment = if names.peek().is_none() { last_link } else { LastLink::Follow };
             match treatment {
                 LastLink::Keep => break,

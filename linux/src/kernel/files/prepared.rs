@@ -1,6 +1,7 @@
 //! The files that a step of preparation has left. They count as durable before the first life.
 
-use super::Files;
+use super::tree::Tree;
+use super::{Files, UsedFile};
 use interregnum_files::{FileId, FirstFiles, Kind, Name};
 
 /// Each start of a node copies them.
@@ -10,6 +11,9 @@ const MAX_MEBIBYTES: u64 = 1_024;
 pub(crate) struct PreparedFiles {
     /// Each folder comes before its content.
     entries: Vec<Entry>,
+    /// The names of the root folder that are gone or have another file, each after the index of its folder.
+    hidden: Vec<(Option<usize>, Name)>,
+    pub(crate) used_files: Vec<UsedFile>,
     /// The first files with which the preparation began. The entries have what has become of them.
     pub(super) first_files: Vec<(String, Vec<u8>)>,
 }
@@ -33,9 +37,16 @@ impl Files {
         self.absorb_all_mappings();
         self.empty_volatile_folders();
         let mut entries = Vec::new();
+        let mut hidden = Vec::new();
         let mut total_bytes = 0;
         let mut unvisited = vec![(None, FileId::ROOT)];
         while let Some((folder, id)) = unvisited.pop() {
+            for (_, name) in self.tree.hidden.iter().filter(|(owner, _)| *owner == id) {
+                let own = self.store.inode(id).entries.get(name);
+                if !own.is_some_and(|file| self.tree.covers_part_of_root(*file)) {
+                    hidden.push((folder, name.clone()));
+                }
+            }
             for (name, file) in &self.store.inode(id).entries {
                 let inode = self.store.inode(*file);
                 let kind = inode.attributes.kind.clone();
@@ -58,13 +69,13 @@ impl Files {
                 });
             }
         }
-        Ok(PreparedFiles { entries, first_files })
+        Ok(PreparedFiles { entries, hidden, used_files: self.used_files(), first_files })
     }
 }
 
 impl PreparedFiles {
     /// An error continues the name of the node.
-    pub(super) fn add_to(&self, files: &mut FirstFiles) -> Result<(), String> {
+    pub(super) fn add_to(&self, files: &mut FirstFiles, tree: &mut Tree) -> Result<(), String> {
         let mut ids = Vec::new();
         for Entry { folder, name, kind, mode, bytes } in &self.entries {
             let folder = folder.map_or(FileId::ROOT, |index| ids[index]);
@@ -79,6 +90,9 @@ impl PreparedFiles {
                 files.fill(file, bytes);
             }
             ids.push(file);
+        }
+        for (folder, name) in &self.hidden {
+            tree.hidden.insert((folder.map_or(FileId::ROOT, |index| ids[index]), name.clone()));
         }
         Ok(())
     }

@@ -6,7 +6,7 @@ use crate::kernel::call::Outcome;
 use crate::kernel::clocks::in_ticks;
 use crate::kernel::io::Object;
 use crate::kernel::tasks::{Pid, Process, Tid, thread_name};
-use crate::kernel::{Kernel, MAX_DESCRIPTORS, USER};
+use crate::kernel::{Kernel, MAX_DESCRIPTORS};
 use interregnum_files::number_of;
 use libc::{S_IFDIR, S_IFIFO, S_IFLNK, S_IFREG, S_IFSOCK, c_int};
 use nix::errno::Errno;
@@ -279,9 +279,7 @@ fn status(id: Pid, process: &Process, name: &str) -> String {
         id.0, process.parent.0
     );
     _ = writeln!(text, "TracerPid:\t0");
-    for name in ["Uid", "Gid"] {
-        _ = writeln!(text, "{name}:\t{USER}\t{USER}\t{USER}\t{USER}");
-    }
+    text += &process.credentials.describe();
     for name in ["VmPeak", "VmSize", "VmHWM", "VmRSS"] {
         _ = writeln!(text, "{name}:\t{} kB", PAGES * 4);
     }

@@ -3,14 +3,15 @@
 use super::real_failure;
 use super::tree::Node;
 use crate::kernel::call::Outcome;
-use interregnum_core::WallTime;
-use interregnum_files::{FIRST_TIME, Name, number_of};
+use interregnum_core::{Fingerprint, FingerprintHasher, WallTime};
+use interregnum_files::{FIRST_TIME, FileId, Name, number_of};
 use libc::{O_NOFOLLOW, O_NONBLOCK, S_IFDIR, S_IFLNK, S_IFMT, S_IFREG};
 use nix::errno::Errno;
-use std::collections::BTreeMap;
+use std::cell::Cell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::fs::{self, File, Metadata};
-use std::io;
+use std::io::{self, Read};
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
@@ -30,9 +31,64 @@ pub(super) struct RealFiles {
     pub(super) name_count: usize,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Origin {
+    /// A folder of this computer such as `/usr`.
+    System,
+    Mount,
+    /// The root folder of the node. Only these files can be changed.
+    Root,
+}
+
+/// A real file on which a run depends. It need not exist.
+#[derive(Clone, Debug)]
+pub(crate) struct UsedFile {
+    /// The path at which the node sees it.
+    pub(crate) path: String,
+    real_path: PathBuf,
+    is_of_system: bool,
+}
+
+impl UsedFile {
+    /// Returns a hash of all that a program can learn of the file now.
+    pub(crate) fn hash(&self) -> io::Result<Fingerprint> {
+        let metadata = fs::symlink_metadata(&self.real_path)?;
+        let content = if metadata.is_file() {
+            hash_of_file(&self.real_path)?
+        } else if metadata.is_dir() {
+            Fingerprint::of(&Vec::from_iter(BTreeSet::from_iter(names_in(&self.real_path))))
+        } else {
+            Fingerprint::of(fs::read_link(&self.real_path)?.as_os_str().as_bytes())
+        };
+        let time = if self.is_of_system && metadata.is_file() { metadata.mtime() } else { 0 };
+        let is_executable = metadata.mode() & 0o111 != 0;
+        Ok(Fingerprint::of(&(content, time, is_executable)))
+    }
+}
+
+pub(crate) fn hash_of_file(path: &Path) -> io::Result<Fingerprint> {
+    let mut file = File::open(path)?;
+    let mut hasher = FingerprintHasher::new();
+    let mut part = Vec::new();
+    while file.by_ref().take(1 << 20).read_to_end(&mut part)? > 0 {
+        hasher.add_bytes(&part);
+        part.clear();
+    }
+    Ok(hasher.fingerprint())
+}
+
+fn names_in(folder: &Path) -> Vec<Name> {
+    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    entries.map(|entry| entry.file_name().as_bytes().into()).collect()
+}
+
 pub(super) struct RealEntry {
     real_path: PathBuf,
-    is_mounted: bool,
+    pub(super) origin: Origin,
+    /// True if a path has led to the file, or the folder has been listed.
+    is_used: Cell<bool>,
+    /// The own file that has taken its place.
+    pub(super) copy: Option<FileId>,
     pub(super) parent: Node,
     pub(super) name: Name,
     /// It follows from the path at which the node sees the file.
@@ -48,6 +104,21 @@ pub(super) struct RealEntry {
 impl RealEntry {
     pub(super) const fn is_folder(&self) -> bool {
         self.mode & S_IFMT == S_IFDIR
+    }
+
+    pub(super) fn note_use(&self) {
+        // A path that only leads through a folder does not depend on its other names.
+        if !self.is_folder() {
+            self.is_used.set(true);
+        }
+    }
+
+    /// Returns all bytes of a regular file.
+    pub(super) fn read(&self) -> Outcome<Vec<u8>> {
+        let mut bytes = Vec::new();
+        let read = self.open()?.read_to_end(&mut bytes);
+        read.map_err(|error| real_failure(&format!("read `{}`", self.real_path.display()), error))?;
+        Ok(bytes)
     }
 
     /// Opens a regular file for reading.
@@ -67,8 +138,18 @@ impl RealFiles {
         &self.entries[id.0]
     }
 
+    pub(super) fn entry_mut(&mut self, id: RealId) -> &mut RealEntry {
+        &mut self.entries[id.0]
+    }
+
+    /// `real_path` must have no symbolic links.
+    pub(super) fn add_root(&mut self, real_path: &Path) -> Option<RealId> {
+        self.mounts.push((real_path.to_owned(), String::new()));
+        self.add(Node::ROOT, b"", real_path.to_owned(), 0, Origin::Root)
+    }
+
     pub(super) fn add_system_folder(&mut self, name: &[u8], real_path: PathBuf) -> Option<RealId> {
-        self.add(Node::ROOT, name, real_path, number_of(0, name), false)
+        self.add(Node::ROOT, name, real_path, number_of(0, name), Origin::System)
     }
 
     pub(super) fn mount(
@@ -80,7 +161,7 @@ impl RealFiles {
     ) -> io::Result<RealId> {
         let real_path = real.canonicalize()?;
         self.mounts.push((real_path.clone(), path.trim_end_matches('/').to_owned()));
-        let entry = self.add(parent, name, real_path, number_of(0, path.as_bytes()), true);
+        let entry = self.add(parent, name, real_path, number_of(0, path.as_bytes()), Origin::Mount);
         entry.ok_or_else(|| io::Error::other("it is neither a regular file nor a folder"))
     }
 
@@ -90,11 +171,14 @@ impl RealFiles {
         if entry.is_folder() {
             return Some(id);
         }
+        if entry.origin == Origin::Root {
+            return None;
+        }
         let real_path = entry.real_path.canonicalize().ok()?;
         if !is_of_system(&real_path) || !real_path.is_dir() {
             return None;
         }
-        self.add(entry.parent, &entry.name.clone(), real_path, entry.inode, false)
+        self.add(entry.parent, &entry.name.clone(), real_path, entry.inode, Origin::System)
     }
 
     /// Looks up a name other than `.` and `..`. `parent` is the node as which the program sees the folder.
@@ -104,8 +188,7 @@ impl RealFiles {
             return *known;
         }
         let real_path = entry.real_path.join(OsStr::from_bytes(name));
-        let found =
-            self.add(parent, name, real_path, number_of(entry.inode, name), entry.is_mounted);
+        let found = self.add(parent, name, real_path, number_of(entry.inode, name), entry.origin);
         let children = &mut self.entries[folder.0].children;
         if found.is_some() || children.len() < MAX_NAMES_FOR_MISSES {
             children.insert(name.into(), found);
@@ -116,13 +199,36 @@ impl RealFiles {
 
     /// Returns the names in a folder, in any order.
     pub(super) fn names(&self, folder: RealId) -> Vec<Name> {
-        let entries = fs::read_dir(&self.entry(folder).real_path).into_iter().flatten().flatten();
-        entries.map(|entry| entry.file_name().as_bytes().into()).collect()
+        self.entry(folder).is_used.set(true);
+        names_in(&self.entry(folder).real_path)
+    }
+
+    /// Returns the files that programs have used, or have looked for in vain.
+    pub(super) fn used_files(&self) -> Vec<UsedFile> {
+        let mut files = Vec::new();
+        for entry in &self.entries {
+            let mut real_paths =
+                Vec::from_iter(entry.is_used.get().then(|| entry.real_path.clone()));
+            for (name, _) in entry.children.iter().filter(|(_, child)| child.is_none()) {
+                real_paths.push(entry.real_path.join(OsStr::from_bytes(name)));
+            }
+            for real_path in real_paths {
+                let Some(path) = self.visible_path(&real_path.to_string_lossy()) else { continue };
+                files.push(UsedFile {
+                    path,
+                    real_path,
+                    is_of_system: entry.origin == Origin::System,
+                });
+            }
+        }
+        files
     }
 
     /// Returns the path at which the node sees a real file.
     pub(super) fn visible_path(&self, real_path: &str) -> Option<String> {
-        for (real, path) in self.mounts.iter().rev() {
+        let (root, others) = self.mounts.iter().partition::<Vec<_>, _>(|(_, path)| path.is_empty());
+        // The root folder may lie in a mount, such as the folder of the programs file.
+        for (real, path) in root.into_iter().chain(others.into_iter().rev()) {
             match Path::new(real_path).strip_prefix(real) {
                 Ok(rest) if rest.as_os_str().is_empty() => return Some(path.clone()),
                 Ok(rest) => return Some(format!("{path}/{}", rest.display())),
@@ -139,16 +245,18 @@ impl RealFiles {
         name: &[u8],
         real_path: PathBuf,
         inode: u64,
-        is_mounted: bool,
+        origin: Origin,
     ) -> Option<RealId> {
         let metadata = fs::symlink_metadata(&real_path).ok()?;
         let mut entry = RealEntry {
             real_path,
-            is_mounted,
+            origin,
+            is_used: Cell::new(false),
+            copy: None,
             parent,
             name: name.into(),
             inode,
-            mode: mode_of(&metadata, is_mounted)?,
+            mode: mode_of(&metadata, origin)?,
             size: metadata.len(),
             modified: FIRST_TIME,
             link_target: None,
@@ -159,7 +267,7 @@ impl RealFiles {
                 Some(fs::read_link(&entry.real_path).ok()?.as_os_str().as_bytes().into());
         }
         // Python's compiled modules and Java's class archives name the times of the files that they stem from.
-        if metadata.is_file() && !is_mounted {
+        if metadata.is_file() && origin == Origin::System {
             entry.modified = WallTime(metadata.mtime().saturating_mul(1_000_000_000));
         }
         self.entries.push(entry);
@@ -173,8 +281,9 @@ fn is_of_system(real_path: &Path) -> bool {
         .any(|name| real_path.starts_with(Path::new("/").join(name)))
 }
 
-/// Files of the system that not all users can read stay closed, even if the test runs as root.
-fn mode_of(metadata: &Metadata, is_mounted: bool) -> Option<u32> {
+/// Files of the system that not all users can read stay closed, even if the test runs as root. In a root folder,
+/// they stay private, because some servers require that.
+fn mode_of(metadata: &Metadata, origin: Origin) -> Option<u32> {
     let kind = metadata.mode() & S_IFMT;
     let mut permissions = match kind {
         S_IFLNK => 0o777,
@@ -183,7 +292,7 @@ fn mode_of(metadata: &Metadata, is_mounted: bool) -> Option<u32> {
         S_IFREG => 0o644,
         _ => return None,
     };
-    if !is_mounted && metadata.mode() & libc::S_IROTH == 0 {
+    if origin != Origin::Mount && metadata.mode() & libc::S_IROTH == 0 {
         permissions &= 0o700;
     }
     Some(kind | permissions)

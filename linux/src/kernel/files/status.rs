@@ -5,8 +5,9 @@ use super::fixed::{Device, FIXED_FILES, Source};
 use super::paths::{MAX_NAME_BYTES, UserPath};
 use super::processes::Part;
 use super::tree::Node;
+use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Outcome};
-use crate::kernel::{Kernel, USER};
+use crate::kernel::tasks::Owner;
 use interregnum_core::WallTime;
 use interregnum_files::{
     CAPACITY_BYTES, FIRST_TIME, FileId, Kind, MAX_FILES, SECTOR_BYTES, number_of,
@@ -28,7 +29,7 @@ pub(super) struct Status {
     pub(super) inode: u64,
     pub(super) mode: u32,
     pub(super) links: u32,
-    pub(super) owner: u32,
+    pub(super) owner: Owner,
     pub(super) size: u64,
     used_bytes: u64,
     modified: WallTime,
@@ -81,11 +82,19 @@ impl Kernel {
             Node::Own(id) if wanted & W_OK != 0 && self.files.tree.read_only.contains(&id) => {
                 return Err(Errno::EROFS.into());
             }
+            Node::Own(_) | Node::Process(..) => self.rights_of_owner(mode),
+            Node::Real(_) if self.files.tree.is_of_root(node) => self.rights_of_owner(mode),
             Node::Real(_) if wanted & W_OK != 0 => return Err(Errno::EROFS.into()),
-            Node::Own(_) | Node::Process(..) => mode >> 6,
             Node::Real(_) | Node::Fixed(_) => mode,
         };
         if wanted.cast_unsigned() & !granted == 0 { Ok(()) } else { Err(Errno::EACCES.into()) }
+    }
+
+    fn rights_of_owner(&self, mode: u32) -> u32 {
+        if !self.present_owner().is_root() {
+            return mode >> 6;
+        }
+        if mode & S_IFMT == S_IFDIR || mode & 0o111 != 0 { 0o7 } else { 0o6 }
     }
 
     pub(super) fn status(&self, node: Node) -> Status {
@@ -94,7 +103,7 @@ impl Kernel {
             inode: 0,
             mode: self.mode_of(node),
             links: 1,
-            owner: 0,
+            owner: Owner::ROOT,
             size: 0,
             used_bytes: 0,
             modified: FIRST_TIME,
@@ -106,6 +115,9 @@ impl Kernel {
             Node::Own(id) => self.describe_own(id, &mut status),
             Node::Real(id) => {
                 let entry = self.files.tree.real.entry(id);
+                if self.files.tree.is_of_root(node) {
+                    status.owner = self.present_owner();
+                }
                 status.inode = entry.inode;
                 status.size = entry.size;
                 status.modified = entry.modified;
@@ -116,7 +128,7 @@ impl Kernel {
             }
             Node::Fixed(index) => self.describe_fixed(index, &mut status),
             Node::Process(process, part) => {
-                status.owner = USER;
+                status.owner = self.present_owner();
                 status.inode = number_of(0, &self.path_of(node));
                 if let Part::Object(number) = part
                     && let Ok(id) = self.object_id(process, number)
@@ -136,7 +148,7 @@ impl Kernel {
         let inode = self.files.store.inode(id);
         status.inode = inode.number();
         status.links = inode.links;
-        status.owner = USER;
+        status.owner = self.present_owner();
         status.size = match &inode.attributes.kind {
             Kind::Link(target) => target.len() as u64,
             _ => inode.content.length(),
@@ -177,7 +189,7 @@ impl Status {
     fn as_stat(&self) -> Vec<u64> {
         let mut words =
             vec![makedev(self.device[0], self.device[1]), self.inode, self.links.into()];
-        words.extend([pair(self.mode, self.owner), pair(self.owner, 0)]);
+        words.extend([pair(self.mode, self.owner.user), pair(self.owner.group, 0)]);
         words.extend([
             makedev(self.special[0], self.special[1]),
             self.size,
@@ -192,7 +204,7 @@ impl Status {
     /// Returns the words of a `struct statx`.
     fn as_statx(&self) -> Vec<u64> {
         let mut words = vec![u64::from(STATX_BASIC_STATS) | BLOCK_BYTES << 32, 0];
-        words.extend([pair(self.links, self.owner), pair(self.owner, self.mode)]);
+        words.extend([pair(self.links, self.owner.user), pair(self.owner.group, self.mode)]);
         words.extend([self.inode, self.size, self.sectors(), 0]);
         let birth = WallTime(0);
         words.extend(

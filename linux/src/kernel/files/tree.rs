@@ -2,6 +2,7 @@
 //!
 //! Own folders form its trunk. Real and fixed files are attached to them, and an own file hides whatever lies beneath its name.
 
+use super::FileCopy;
 use super::file_systems::FileSystem;
 use super::fixed::FIXED_FILES;
 use super::processes::Part;
@@ -34,10 +35,15 @@ pub(super) struct Tree {
     pub(super) attached: LiteMap<FileId, LiteMap<Name, Node>>,
     /// The real folder whose content an own folder shows.
     pub(super) covered: LiteMap<FileId, RealId>,
+    /// The names of the root folder whose place an own file has taken, each after its folder.
+    pub(super) hidden: BTreeSet<(FileId, Name)>,
+    pub(super) copies: Vec<FileCopy>,
+    pub(super) has_root: bool,
     pub(super) read_only: BTreeSet<FileId>,
     /// The folders that a power failure empties.
     pub(super) volatile: Vec<FileId>,
     pub(super) mount_points: LiteMap<FileId, &'static FileSystem>,
+    /// The first working folder.
     pub(super) home: FileId,
     /// The folder `/proc`.
     pub(super) processes: FileId,
@@ -49,6 +55,9 @@ impl Tree {
             real: RealFiles::default(),
             attached: LiteMap::new(),
             covered: LiteMap::new(),
+            hidden: BTreeSet::new(),
+            copies: Vec::new(),
+            has_root: false,
             read_only: BTreeSet::new(),
             volatile: Vec::new(),
             mount_points: LiteMap::new(),
@@ -62,6 +71,9 @@ impl Tree {
             return Some(*node);
         }
         let real = *self.covered.get(&folder)?;
+        if self.hidden.contains(&(folder, name.into())) {
+            return None;
+        }
         self.real.find(real, Node::Own(folder), name).map(Node::Real)
     }
 
@@ -70,7 +82,7 @@ impl Tree {
         folder == self.home
             || self.mount_points.contains_key(&folder)
             || self.attached.contains_key(&folder)
-            || self.covered.contains_key(&folder)
+            || (self.covered.contains_key(&folder) && !self.covers_part_of_root(folder))
     }
 }
 
@@ -85,7 +97,7 @@ impl Kernel {
                 }
                 match tree.find_beneath(id, name) {
                     None if id == tree.processes => self.find_process_folder(name),
-                    found => found,
+                    found => found.map(|node| self.files.enter(node)),
                 }
             }
             Node::Real(id) => tree.real.find(id, folder, name).map(Node::Real),
@@ -104,7 +116,8 @@ impl Kernel {
                     names.extend(attached.keys().cloned());
                 }
                 if let Some(real) = tree.covered.get(&id) {
-                    names.extend(tree.real.names(*real));
+                    let is_shown = |name: &Name| !tree.hidden.contains(&(id, name.clone()));
+                    names.extend(tree.real.names(*real).into_iter().filter(is_shown));
                 }
                 if id == tree.processes {
                     names

@@ -54,6 +54,10 @@ pub(in crate::kernel) fn getsockopt(kernel: &mut Kernel, call: &mut Call) -> Out
     let room = usize::try_from(call.memory.read::<c_int>(optlen)?).map_err(|_| Errno::EINVAL)?;
     let result = match kernel.object_mut(id) {
         &mut Object::Internet(socket) => option_of_network(&mut kernel.net, socket, name),
+        Object::Unix(socket) if name == (SOL_SOCKET, SO_PEERCRED) => {
+            let peer = socket.peer_process();
+            Ok(kernel.encode_credentials(peer))
+        }
         Object::Unix(socket) if name.0 == SOL_SOCKET => socket.option(name),
         Object::Netlink(socket) if name.0 == SOL_SOCKET => socket.option(name),
         Object::Netlink(_) => return Err(Errno::ENOPROTOOPT.into()),

@@ -124,6 +124,7 @@ impl Kernel {
             job: parent.job,
             descriptors,
             files: parent.files.clone(),
+            credentials: parent.credentials.clone(),
             program: parent.program.clone(),
             arguments: parent.arguments.clone(),
             environment: parent.environment.clone(),

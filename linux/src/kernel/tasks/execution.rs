@@ -4,11 +4,12 @@ use super::{JobId, Pid, Process, SignalSet, Tid, thread_name};
 use crate::kernel::breakpoints::SharedStops;
 use crate::kernel::call::{Call, Channel, Outcome, Stop};
 use crate::kernel::files::Executable;
-use crate::kernel::{Kernel, USER, dispatch};
-use crate::tracer::{Image, Memory, launch};
+use crate::kernel::{Kernel, dispatch};
+use crate::tracer::{Image, Memory, launch, loader_of};
 use libc::{AT_EMPTY_PATH, AT_FDCWD, c_int};
 use nix::errno::Errno;
 use std::ffi::CString;
+use std::fs::File;
 use std::os::unix::fs::FileExt;
 
 /// These limits are those of Linux.
@@ -98,12 +99,17 @@ impl Kernel {
         self.open_standard_descriptors(id, job);
         let as_bytes =
             |texts: &[String]| Vec::from_iter(texts.iter().map(|text| text.clone().into_bytes()));
-        let path = command.first().cloned().unwrap_or_default();
+        let mut environment = environment.to_vec();
+        self.log_in(id, &mut environment)?;
+        let mut path = command.first().cloned().unwrap_or_default();
+        if !path.contains('/') {
+            path = self.search(id, &path, &environment)?;
+        }
         let request = Request {
             folder: AT_FDCWD,
             path: path.clone().into_bytes(),
             arguments: as_bytes(command),
-            environment: as_bytes(environment),
+            environment: as_bytes(&environment),
             mask: SignalSet::default(),
         };
         match self.execute(id, request) {
@@ -118,11 +124,34 @@ impl Kernel {
         }
     }
 
+    /// Finds a program in the `PATH` of the node. An error continues the name of the node.
+    fn search(&mut self, id: Pid, name: &str, environment: &[String]) -> Result<String, String> {
+        let folders =
+            environment.iter().find_map(|it| it.strip_prefix("PATH=")).unwrap_or_default();
+        for folder in folders.split(':') {
+            let path = format!("{folder}/{name}");
+            if self.open_executable(id, AT_FDCWD, path.as_bytes()).is_ok() {
+                return Ok(path);
+            }
+        }
+        Err(format!("cannot run `{name}`: the node has no such program in its `PATH`, `{folders}`"))
+    }
+
+    /// Returns the loader of a binary, unless it needs none or Linux finds the right one by itself.
+    fn find_loader(&mut self, id: Pid, binary: &Executable) -> Outcome<Option<File>> {
+        let Some(path) = loader_of(&binary.file) else { return Ok(None) };
+        // This also notes that the run depends on the file.
+        let loader = self.open_executable(id, AT_FDCWD, &path);
+        if self.has_root() { Ok(Some(loader?.file)) } else { Ok(None) }
+    }
+
     fn execute(&mut self, id: Pid, mut request: Request) -> Outcome<()> {
         let path = CString::new(request.path.clone()).map_err(|_| Errno::EINVAL)?;
         let name =
             thread_name(request.path.rsplit(|byte| *byte == b'/').next().unwrap_or_default());
         let binary = self.find_binary(id, &mut request)?;
+        let loader = self.find_loader(id, &binary)?;
+        let owner = self.owner_of(id);
         let random_bytes = self.random_bytes(16);
         let image = Image {
             file: &binary.file,
@@ -130,7 +159,10 @@ impl Kernel {
             arguments: &with_zeros(&request.arguments)?,
             environment: &with_zeros(&request.environment)?,
             random_bytes: &random_bytes,
-            user: USER,
+            loader: loader.as_ref(),
+            user: owner.user,
+            group: owner.group,
+            processor: self.launch.processor,
         };
         let (real, tracee) = launch(&image, &self.vdso, &dispatch::FILTER)??;
         self.remove_all_threads(id);
@@ -141,6 +173,7 @@ impl Kernel {
         }
         let process = self.process_mut(id);
         process.real = Some(real);
+        process.credentials.on_execution();
         process.stops = SharedStops::default();
         process.memory_owner = id;
         process.program = binary.path;

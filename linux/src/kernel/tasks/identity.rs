@@ -1,12 +1,10 @@
-//! The calls about the numbers, groups, user and name of a process.
+//! The calls about the numbers, groups and name of a process.
 
 use super::{Pid, as_result};
+use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Outcome};
-use crate::kernel::{Kernel, USER};
 use libc::*;
 use nix::errno::Errno;
-
-const CAPABILITY_VERSION: u32 = 0x2008_0522;
 
 impl Kernel {
     /// Returns the process with this number, where 0 is the caller.
@@ -80,71 +78,6 @@ pub(in crate::kernel) fn setsid(kernel: &mut Kernel, call: &mut Call) -> Outcome
     Ok(as_result(call.process.0))
 }
 
-pub(in crate::kernel) const fn getuid(_: &mut Kernel, _: &mut Call) -> Outcome {
-    Ok(USER as usize)
-}
-
-pub(in crate::kernel) fn getresuid(_: &mut Kernel, call: &mut Call) -> Outcome {
-    let ruid = call.word(0);
-    let euid = call.word(1);
-    let suid = call.word(2);
-    for address in [ruid, euid, suid] {
-        call.memory.write(address, &USER)?;
-    }
-    Ok(0)
-}
-
-/// The user has no supplementary groups.
-pub(in crate::kernel) fn getgroups(_: &mut Kernel, _: &mut Call) -> Outcome {
-    Ok(0)
-}
-
-pub(in crate::kernel) fn setuid(_: &mut Kernel, call: &mut Call) -> Outcome {
-    let uid = call.unsigned(0);
-    stay_the_user(&[uid])
-}
-
-pub(in crate::kernel) fn setreuid(_: &mut Kernel, call: &mut Call) -> Outcome {
-    let ruid = call.unsigned(0);
-    let euid = call.unsigned(1);
-    stay_the_user(&[ruid, euid])
-}
-
-pub(in crate::kernel) fn setresuid(_: &mut Kernel, call: &mut Call) -> Outcome {
-    let ruid = call.unsigned(0);
-    let euid = call.unsigned(1);
-    let suid = call.unsigned(2);
-    stay_the_user(&[ruid, euid, suid])
-}
-
-/// Fails unless each id is that of the only user and group, or asks for no change.
-fn stay_the_user(ids: &[u32]) -> Outcome {
-    const UNCHANGED: u32 = u32::MAX;
-    for id in ids {
-        if !matches!(*id, USER | UNCHANGED) {
-            return Err(Errno::EPERM.into());
-        }
-    }
-    Ok(0)
-}
-
-pub(in crate::kernel) fn capget(_: &mut Kernel, call: &mut Call) -> Outcome {
-    let hdrp = call.word(0);
-    let datap = call.word(1);
-    if call.memory.read::<u32>(hdrp)? != CAPABILITY_VERSION {
-        call.memory.write(hdrp, &CAPABILITY_VERSION)?;
-        return if datap == 0 { Ok(0) } else { Err(Errno::EINVAL.into()) };
-    }
-    call.memory.write_optional(datap, &[0_u32; 6])?;
-    Ok(0)
-}
-
-/// A process has no capabilities, but may say that it drops them.
-pub(in crate::kernel) fn capset(_: &mut Kernel, call: &mut Call) -> Outcome {
-    let datap = call.word(1);
-    if call.memory.read::<[u32; 6]>(datap)? == [0; 6] { Ok(0) } else { Err(Errno::EPERM.into()) }
-}
-
 pub(in crate::kernel) fn prctl(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let option = call.int(0);
     let arg2 = call.word(1);
@@ -167,8 +100,12 @@ pub(in crate::kernel) fn prctl(kernel: &mut Kernel, call: &mut Call) -> Outcome 
         }
         PR_GET_PDEATHSIG => call.memory.write(arg2, &kernel.process(call.process).orphan_signal)?,
         PR_GET_DUMPABLE | PR_GET_NO_NEW_PRIVS => return Ok(1),
-        PR_SET_DUMPABLE | PR_SET_NO_NEW_PRIVS | PR_SET_KEEPCAPS | PR_SET_TIMERSLACK
-        | PR_SET_THP_DISABLE | PR_SET_PTRACER => {}
+        PR_SET_DUMPABLE | PR_SET_NO_NEW_PRIVS | PR_SET_TIMERSLACK | PR_SET_THP_DISABLE
+        | PR_SET_PTRACER => {}
+        PR_SET_KEEPCAPS | PR_GET_KEEPCAPS | PR_CAPBSET_READ | PR_CAPBSET_DROP | PR_CAP_AMBIENT
+        | PR_GET_SECUREBITS => {
+            return kernel.process_mut(call.process).credentials.answer_prctl(option, arg2);
+        }
         PR_SET_CHILD_SUBREAPER => {
             kernel.process_mut(call.process).adopts_orphans = arg2 != 0;
         }

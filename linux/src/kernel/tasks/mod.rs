@@ -13,11 +13,13 @@ mod priority_locks;
 pub(super) mod signal_calls;
 mod signals;
 pub(super) mod timers;
+pub(super) mod users;
 
 pub(super) use futexes::Futexes;
 pub(crate) use jobs::JobId;
 pub(super) use signals::{SignalInfo, SignalSet};
 pub(super) use timers::TimerName;
+pub(super) use users::Owner;
 
 use super::Kernel;
 use super::breakpoints::SharedStops;
@@ -35,6 +37,7 @@ use nix::errno::Errno;
 use signals::{Actions, Pending};
 use std::collections::BTreeSet;
 use timers::SignalTimer;
+use users::Credentials;
 
 /// The parent of the first process and of the orphans that no process adopts. It does not exist otherwise.
 const INIT: Pid = Pid(1);
@@ -57,6 +60,7 @@ pub(super) struct Process {
     job: Option<JobId>,
     pub(super) descriptors: DescriptorTable,
     pub(super) files: ProcessFiles,
+    pub(super) credentials: Credentials,
     /// The path of its binary as the node sees it, without symbolic links.
     pub(super) program: String,
     pub(super) arguments: Vec<Vec<u8>>,
@@ -98,6 +102,7 @@ impl Process {
             job: None,
             descriptors: DescriptorTable::default(),
             files: ProcessFiles::default(),
+            credentials: Credentials::of(Owner::DEFAULT),
             program: String::new(),
             arguments: Vec::new(),
             environment: Vec::new(),

@@ -46,7 +46,7 @@ macro_rules! with_program_fields {
             #[serde(default)]
             env: BTreeMap<String, String>,
             /// The texts of files that are on the disk before the first start, by their paths. Relative paths begin in the
-            /// working folder, `/home/node`. A text that begins with `#!` is executable.
+            /// working folder. A text that begins with `#!` is executable.
             #[serde(default)]
             files: BTreeMap<String, String>,
             /// Real files and folders that the node can read, each after the path at which it sees them.
@@ -56,12 +56,33 @@ macro_rules! with_program_fields {
             #[serde(default = "one")]
             #[schemars(range(min = 1, max = 64))]
             processors: u8,
+            /// A real folder that the node sees in place of the system files of this computer, such as an unpacked image.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            root: Option<String>,
+            /// The simulated user, as in `postgres` or `999:999`. The default is `root` with a root folder, and `node` otherwise.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            user: Option<String>,
+            /// The working folder. The default is `/home/node`.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            working_folder: Option<String>,
+            /// True if the program sees the real processor, and not the same one on each computer.
+            #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+            real_processor: bool,
         }
 
         impl $Name {
-            pub(super) const fn program_fields(&self) -> ProgramFields<'_> {
-                let Self { command, env, files, mounts, processors, .. } = self;
-                ProgramFields { command, env, files, mounts, processors: *processors }
+            pub(super) fn program_fields(&self) -> ProgramFields<'_> {
+                ProgramFields {
+                    command: &self.command,
+                    env: &self.env,
+                    files: &self.files,
+                    mounts: &self.mounts,
+                    processors: self.processors,
+                    root: self.root.as_deref(),
+                    user: self.user.as_deref(),
+                    working_folder: self.working_folder.as_deref(),
+                    real_processor: self.real_processor,
+                }
             }
         }
     };
@@ -192,6 +213,9 @@ pub(super) struct Variant {
     /// Another program and its arguments.
     #[serde(default)]
     pub(super) command: Option<Vec<String>>,
+    /// Another root folder, such as that of a newer image.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) root: Option<String>,
     /// Further variables of the environment, or other values.
     #[serde(default)]
     pub(super) env: BTreeMap<String, String>,
@@ -225,6 +249,10 @@ pub(super) struct ProgramFields<'f> {
     pub(super) files: &'f BTreeMap<String, String>,
     pub(super) mounts: &'f BTreeMap<String, String>,
     pub(super) processors: u8,
+    pub(super) root: Option<&'f str>,
+    pub(super) user: Option<&'f str>,
+    pub(super) working_folder: Option<&'f str>,
+    pub(super) real_processor: bool,
 }
 
 const fn one() -> u8 {

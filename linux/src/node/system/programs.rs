@@ -2,14 +2,15 @@
 
 use super::file::ProgramFields;
 use crate::Hosts;
+use crate::kernel::files::hash_of_file;
+use crate::node::container::Container;
 use crate::node::installation::Installation;
 use crate::node::location::search;
 use crate::node::program::{FirstFile, Program, path_in_node};
 use crate::node::template::Template;
-use interregnum_core::{Fingerprint, FingerprintHasher};
+use interregnum_core::Fingerprint;
 use interregnum_sim::scenario::{Duration, Mistake, path_step};
 use std::collections::BTreeMap;
-use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 const HERE: &str = "{here}";
@@ -38,6 +39,7 @@ impl ProgramReader<'_> {
     ) -> Program {
         let name = fields.command.first().map_or("", String::as_str);
         let mut program = Program::new(name.replace(HERE, HERE_IN_NODE));
+        program.container = self.container(path, fields);
         for (index, argument) in fields.command.iter().enumerate().skip(1) {
             program.arguments.push(self.template(
                 &format!("{path}.command[{index}]"),
@@ -54,7 +56,7 @@ impl ProgramReader<'_> {
         }
         for (name, text) in fields.files {
             let text = self.template(&format!("{path}.files{}", path_step(name)), text, hosts);
-            program.files.insert(path_in_node(Path::new(name)), FirstFile::Text(text));
+            program.files.insert(program.path_of(Path::new(name)), FirstFile::Text(text));
         }
         for (seen, real) in fields.mounts {
             let real = self.real_path(real);
@@ -77,6 +79,19 @@ impl ProgramReader<'_> {
         }
         program.processors = fields.processors;
         program
+    }
+
+    fn container(&mut self, path: &str, fields: ProgramFields<'_>) -> Container {
+        let mut container = Container {
+            root: fields.root.map(|root| self.real_path(root)),
+            user: fields.user.map(str::to_owned),
+            working_folder: fields.working_folder.map(|it| path_in_node(Path::new(it))),
+            has_real_processor: fields.real_processor,
+        };
+        if let Err(mistake) = container.locate_root() {
+            self.report(&format!("{path}.root"), mistake);
+        }
+        container
     }
 
     /// Lets the node read the folder of the file, if one of the texts names it.
@@ -115,7 +130,7 @@ impl ProgramReader<'_> {
     /// Hashes the binary of a program, and lets a relative path to it begin at the file.
     pub(super) fn locate_binary(&mut self, path: &str, program: &mut Program) {
         let name = program.name.clone();
-        let is_first_file = program.files.contains_key(&path_in_node(&name));
+        let is_first_file = program.files.contains_key(&program.path_of(&name));
         if name.as_os_str().is_empty() {
             self.report(&format!("{path}.command"), "the command has no program");
         } else if let Ok(rest) = name.strip_prefix(HERE_IN_NODE) {
@@ -127,6 +142,8 @@ impl ProgramReader<'_> {
                 );
             }
             self.add_hash(&real);
+        } else if program.container.root.is_some() {
+            // The record of a failure has the hashes of the files in that folder.
         } else if !is_first_file && name.components().count() > 1 {
             program.name = self.here.join(&name);
             self.add_hash(&program.name);
@@ -138,7 +155,7 @@ impl ProgramReader<'_> {
     pub(super) fn installation(&mut self, path: &str, program: Program) -> Option<Installation> {
         let is_reported = |mistake: &Mistake| {
             let field = mistake.path.strip_prefix(path).unwrap_or_default();
-            [".command", ".command[0]", ".commands.folder", ".folder"].contains(&field)
+            [".command", ".command[0]", ".commands.folder", ".folder", ".root"].contains(&field)
         };
         if self.mistakes.iter().any(is_reported) {
             return None;
@@ -175,20 +192,9 @@ impl ProgramReader<'_> {
     fn add_hash(&mut self, path: &Path) {
         if path.is_file()
             && !self.hashes.contains_key(path)
-            && let Ok(hash) = hash_of(path)
+            && let Ok(hash) = hash_of_file(path)
         {
             self.hashes.insert(path.to_owned(), hash);
         }
     }
-}
-
-fn hash_of(path: &Path) -> io::Result<Fingerprint> {
-    let mut file = std::fs::File::open(path)?;
-    let mut hasher = FingerprintHasher::new();
-    let mut part = Vec::new();
-    while file.by_ref().take(1 << 20).read_to_end(&mut part)? > 0 {
-        hasher.add_bytes(&part);
-        part.clear();
-    }
-    Ok(hasher.fingerprint())
 }

@@ -45,17 +45,19 @@ impl ProgramReader<'_> {
     ) -> Program {
         let fields = server.program_fields();
         let mut command = fields.command;
+        let mut root = fields.root;
         let mut env = fields.env.clone();
         let mut files = fields.files.clone();
         for variant in variants {
             command = variant.command.as_ref().unwrap_or(command);
+            root = variant.root.as_deref().or(root);
             env.extend(variant.env.clone());
             files.extend(variant.files.clone());
         }
         self.version(
             path,
             server,
-            ProgramFields { command, env: &env, files: &files, ..fields },
+            ProgramFields { command, root, env: &env, files: &files, ..fields },
             hosts,
         )
     }

@@ -12,11 +12,13 @@ mod failure_names;
 mod failure_trace;
 mod neighbour;
 mod program_evidence;
+mod run_inputs;
 mod run_log;
 
 pub use failure_names::FailureNames;
 pub use failure_trace::{FailureTrace, trace_failure};
 pub use program_evidence::{CORES_FOLDER, save_evidence_with_cores, save_program_evidence};
+pub use run_inputs::RunInputs;
 pub use run_log::{LogEntry, LogKind, LogLine, RunLog, usual_log_patterns};
 
 use crate::registry::{AnySystem, PreparedScenario};

@@ -6,9 +6,9 @@ mod parcels;
 use super::readiness::ALL_EVENTS;
 use super::sockets::encode_family;
 use super::{Object, ObjectId};
+use crate::kernel::Kernel;
 use crate::kernel::call::Outcome;
-use crate::kernel::tasks::Pid;
-use crate::kernel::{Kernel, USER};
+use crate::kernel::tasks::{Owner, Pid};
 use crate::{Error, OptionName, Protocol};
 use interregnum_net::Options;
 use libc::*;
@@ -94,6 +94,12 @@ impl UnixSocket {
         Ok(encode_path(&self.peer.as_ref().ok_or(Errno::ENOTCONN)?.path))
     }
 
+    /// Returns the process that `SO_PEERCRED` describes.
+    pub(super) fn peer_process(&self) -> Option<Pid> {
+        let own = self.listener.as_ref().map(|_| self.owner);
+        self.peer.as_ref().map(|peer| peer.process).or(own)
+    }
+
     pub(super) fn option(&mut self, name: OptionName) -> Result<Vec<u8>, Error> {
         let number = match name.1 {
             SO_DOMAIN => AF_UNIX,
@@ -101,13 +107,6 @@ impl UnixSocket {
             SO_PROTOCOL => 0,
             SO_ERROR => self.error.take().map_or(0, |error| error as c_int),
             SO_ACCEPTCONN => self.listener.is_some().into(),
-            SO_PEERCRED => {
-                return Ok(match &self.peer {
-                    Some(peer) => encode_credentials(peer.process),
-                    None if self.listener.is_some() => encode_credentials(self.owner),
-                    None => bytemuck::bytes_of(&[0, u32::MAX, u32::MAX]).to_vec(),
-                });
-            }
             _ => return self.options.value(name),
         };
         Ok(number.to_ne_bytes().to_vec())
@@ -127,12 +126,16 @@ fn encode_path(path: &[u8]) -> Vec<u8> {
     [&encode_family(AF_UNIX), path].concat()
 }
 
-/// Returns a `ucred`.
-fn encode_credentials(process: Pid) -> Vec<u8> {
-    bytemuck::bytes_of(&[process.0.cast_unsigned(), USER, USER]).to_vec()
-}
-
 impl Kernel {
+    /// Returns a `ucred`.
+    pub(super) fn encode_credentials(&self, process: Option<Pid>) -> Vec<u8> {
+        let Some(process) = process else {
+            return bytemuck::bytes_of(&[0, u32::MAX, u32::MAX]).to_vec();
+        };
+        let Owner { user, group } = self.owner_of(process);
+        bytemuck::bytes_of(&[process.0.cast_unsigned(), user, group]).to_vec()
+    }
+
     pub(super) fn create_unix_socket(
         &mut self,
         process: Pid,

@@ -1,6 +1,6 @@
 //! The bytes and the descriptors that Unix sockets carry. A write puts them straight into the queue of the receiver.
 
-use super::{UnixSocket, encode_credentials, encode_path};
+use super::{UnixSocket, encode_path};
 use crate::kernel::Kernel;
 use crate::kernel::call::Outcome;
 use crate::kernel::io::ObjectId;
@@ -239,7 +239,7 @@ impl Kernel {
             delivery.from = encode_path(path);
         }
         if socket.options.is_on((SOL_SOCKET, SO_PASSCRED)) {
-            let credentials = encode_credentials(first.sender);
+            let credentials = self.encode_credentials(Some(first.sender));
             delivery.control.push(encode_control(SOL_SOCKET, SCM_CREDENTIALS, &[&credentials]));
         }
         if flags & MSG_PEEK != 0 {

@@ -1,0 +1,161 @@
+//! Nodes with a root folder, which these tests make from the shell and the tools of this computer.
+
+use super::*;
+use std::os::unix::fs::symlink;
+use std::path::Path;
+use std::process::Command;
+
+const TOOLS: [&str; 12] =
+    ["cat", "chown", "grep", "id", "ls", "mkdir", "mv", "rm", "setpriv", "sh", "sleep", "sync"];
+
+fn copy_into(root: &Path, real: &str) {
+    let path = root.join(&real[1..]);
+    fs::create_dir_all(path.parent().unwrap()).unwrap();
+    fs::copy(real, path).unwrap();
+}
+
+fn make_root(root: &Path) {
+    let tools = TOOLS.map(|tool| format!("/bin/{tool}"));
+    let listed = Command::new("ldd").args(&tools).output().unwrap().stdout;
+    let listed = String::from_utf8(listed).unwrap();
+    let files = listed.split_whitespace().filter(|word| word.starts_with('/'));
+    for file in std::collections::BTreeSet::from_iter(files) {
+        copy_into(root, file.trim_end_matches(':'));
+    }
+    for (path, text) in [
+        ("etc/passwd", "root:x:0:0::/root:/bin/sh\ndb:x:70:71::/srv/db:/bin/sh\n"),
+        ("etc/db.conf", "first\n"),
+        ("usr/share/db/old", "old\n"),
+        ("usr/share/db/moved", "moved\n"),
+    ] {
+        fs::create_dir_all(root.join(path).parent().unwrap()).unwrap();
+        fs::write(root.join(path), text).unwrap();
+    }
+    symlink("/etc/db.conf", root.join("absolute")).unwrap();
+    symlink("../../../../../../etc", root.join("upwards")).unwrap();
+}
+
+impl Folder {
+    /// The script must succeed in each of the two lives, between which the power fails.
+    fn with_root(script: &str, fields: Value) -> Self {
+        let folder = Self(tempfile::tempdir().unwrap());
+        make_root(&folder.0.path().join("root"));
+        let script = format!("set -ex; {script}\necho ready; exec sleep 1000");
+        let mut server = json!({
+            "name": "db", "root": "root", "command": ["sh", "-c", script],
+            "ready_when_prints": "^ready", "never_prints": ["^wrong"],
+        });
+        server.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
+        folder.write("p.json", json!({ "version": 1, "servers": [server] }));
+        let faults = json!([{ "at": "1s", "for": "1s", "power_loss": { "target": "db" } }]);
+        let nodes = json!({ "nodes": 1 });
+        let scenario = json!({ "version": 1, "title": "t", "system": "programs", "cluster": nodes, "faults": faults });
+        folder.write("s.json", scenario);
+        folder
+    }
+
+    fn compile(&self, source: &str, options: &[&str]) {
+        self.write("main.c", source);
+        let compiler =
+            Command::new("cc").arg("main.c").args(options).current_dir(self.0.path()).status();
+        assert!(compiler.unwrap().success());
+    }
+
+    fn fingerprints(&self) -> Vec<Value> {
+        let printed = self.run("run s.json --programs p.json --seeds 0..5 --format json", 0);
+        let results: Value = serde_json::from_str(&printed.stdout).unwrap();
+        results["runs"].as_array().unwrap().iter().map(|run| run["fingerprint"].clone()).collect()
+    }
+}
+
+#[test]
+fn changes_stay_on_the_simulated_disk_and_no_link_leads_out() {
+    let script = r#"
+        test ! -e /usr/bin/env -a ! -e /upwards/os-release -a -e /upwards/db.conf
+        if [ ! -e /new ]; then
+            test "$(cat /absolute)" = first
+            echo second >>/absolute; rm /usr/share/db/old; mv /usr/share/db/moved /usr; mkdir /new; sync
+            echo unsynced >>/etc/passwd
+        fi
+        test "$(cat /etc/db.conf)" = "$(printf 'first\nsecond')" -a "$(cat /usr/moved)" = moved
+        test -z "$(ls /usr/share/db)"; grep -q ^db: /etc/passwd"#;
+    let folder = Folder::with_root(script, json!({}));
+    folder.fingerprints();
+    let real = |path| fs::read_to_string(folder.0.path().join("root").join(path)).unwrap();
+    assert_eq!([real("etc/db.conf"), real("usr/share/db/old")], ["first\n", "old\n"]);
+}
+
+#[test]
+fn a_preparation_can_replace_a_folder_of_the_root() {
+    let prepare = "rm -r /usr/share/db; mkdir /usr/share/db; echo new >/usr/share/db/new; echo second >>/absolute";
+    let script = r#"test "$(ls /usr/share/db)" = new; grep -q second /etc/db.conf"#;
+    Folder::with_root(script, json!({ "prepare": ["sh", "-ec", prepare] })).fingerprints();
+}
+
+#[test]
+fn a_start_script_begins_as_root_and_becomes_another_user() {
+    let script = r#"
+        test "$(id -u):$HOME:$PWD" = 0:/root:/srv/db -a -e db.conf; chown -R db /usr/share/db
+        setpriv --reuid db --regid 71 --clear-groups sh -ec 'test $(id -u):$(id -g) = 70:71; ! setpriv --reuid 0 id'"#;
+    let fields = json!({ "working_folder": "/srv/db", "files": { "db.conf": "" } });
+    Folder::with_root(script, fields).fingerprints();
+    let script = "test $(id -un):$HOME = db:/srv/db; if chown root /absolute; then exit 1; fi";
+    Folder::with_root(script, json!({ "user": "db" })).fingerprints();
+    let printed =
+        Folder::with_root("", json!({ "user": "bd" })).run("run s.json --programs p.json", 70);
+    assert_has(&(printed.stdout + &printed.stderr), "cannot run as `bd`");
+}
+
+#[test]
+fn a_binary_gets_the_loader_of_its_root() {
+    let folder = Folder::with_root("test \"$(/name)\" = /name", json!({}));
+    let source =
+        "int puts(const char *);\nint main(int n, char **words) { return puts(words[0]) < 0; }";
+    folder.compile(source, &["-o", "root/name", "-Wl,--dynamic-linker=/only-here.so"]);
+    symlink("/lib64/ld-linux-x86-64.so.2", folder.0.path().join("root/only-here.so")).unwrap();
+    folder.fingerprints();
+}
+
+#[test]
+fn a_copy_of_the_root_with_other_times_gives_the_same_runs() {
+    let script = "ls -lRi /etc /usr; cat /proc/self/maps";
+    let [one, other] = [(); 2].map(|()| Folder::with_root(script, json!({})));
+    let file = fs::File::open(other.0.path().join("root/etc/db.conf")).unwrap();
+    file.set_modified(std::time::UNIX_EPOCH).unwrap();
+    assert_eq!(one.fingerprints(), other.fingerprints());
+}
+
+#[test]
+fn a_replay_names_the_files_that_have_changed() {
+    let folder = Folder::with_root("cat /absolute; test -e /missing || :; echo wrong", json!({}));
+    let printed = folder.run("run s.json --programs p.json --out report --reduction 0%", 1).stdout;
+    let replay = printed.lines().last().unwrap().strip_prefix("interregnum ").unwrap();
+    folder.write("root/usr/share/db/old", "unused");
+    folder.run(replay, 1);
+    folder.write("root/etc/db.conf", "other\n");
+    folder.write("root/missing", "");
+    let error = folder.run(replay, 2).stderr;
+    assert_has(&error, "/etc/db.conf");
+    assert_has(&error, "/missing");
+    assert!(!error.contains("/usr/share/db/old"), "{error}");
+}
+
+#[test]
+fn programs_see_the_fixed_processor_unless_they_ask_for_the_real_one() {
+    let source = "#include <cpuid.h>\n#include <stdio.h>\nint main(void) { unsigned a, b, c, d; __cpuid(1, a, b, c, d); \
+        printf(\"(model %#x)\\n\", a); }";
+    let flags = fs::read_to_string("/proc/cpuinfo").unwrap();
+    let can_be_fixed =
+        [" cpuid_fault ", " avx2 ", " xsavec "].iter().all(|flag| flags.contains(flag));
+    for is_real in [false, true] {
+        let folder = Folder::with_root("/model", json!({ "real_processor": is_real }));
+        folder.compile(source, &["-o", "root/model"]);
+        folder.run("replay s.json --programs p.json --seed 1 --out o", 0);
+        let read =
+            |name| fs::read_to_string(folder.0.path().join("o/nodes-0x1").join(name)).unwrap();
+        let inputs: Value = serde_json::from_str(&read("inputs.json")).unwrap();
+        let seen = inputs["processors_of_nodes"]["db-0"].as_str().unwrap();
+        assert_eq!(seen.starts_with("Simulated x86-64-v3"), can_be_fixed && !is_real, "{seen}");
+        assert_has(&read("db-0/log.txt"), &seen[seen.rfind('(').unwrap()..]);
+    }
+}
