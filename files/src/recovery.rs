@@ -161,6 +161,11 @@ impl FirstFiles {
         self.0.inode_mut(file).attributes.mode = mode;
     }
 
+    /// Sets the number of the inode that programs see.
+    pub fn set_number(&mut self, file: FileId, number: u64) {
+        self.0.inode_mut(file).details.number = number;
+    }
+
     /// Sets the content of a regular file.
     pub fn fill(&mut self, file: FileId, bytes: &[u8]) {
         self.0.fill(file, bytes);
@@ -214,7 +219,7 @@ impl Store {
         &mut self,
         folder: FileId,
         name: &[u8],
-        (kind, mode): (Kind, u32),
+        (kind, mode, number): (Kind, u32, u64),
         bytes: &[u8],
     ) -> FileId {
         let modified = self.inode(folder).attributes.modified;
@@ -225,6 +230,7 @@ impl Store {
         self.fill(file, bytes);
         let inode = self.inode_mut(file);
         inode.details.changed = FIRST_TIME;
+        inode.details.number = number;
         inode.appended_from = inode.content.length;
         self.used_bytes += self.inode(file).content.used_bytes();
         file

@@ -14,7 +14,7 @@ use std::path::PathBuf;
 pub(crate) struct FuzzArgs {
     /// Scenario files. A folder stands for every `*.json` file in it, at any depth. Scenarios that expect a failure are
     /// left out.
-    #[arg(required_unless_present = "workload", value_name = "FILE|DIR")]
+    #[arg(required_unless_present_any = ["workload", "programs"], value_name = "FILE|DIR")]
     pub(crate) paths: Vec<PathBuf>,
     #[command(flatten)]
     pub(crate) without_file: WorkloadArgs,

@@ -46,6 +46,9 @@ impl WorkloadArgs {
                     "`--further-faults` needs `--programs`, and `--workload` if that file has a client\n",
                 );
             }
+            if paths.is_empty() {
+                return Err("the file of `--programs` has a client, so name a `--workload` or a scenario file\n");
+            }
             return Ok(());
         };
         let nodes = if has_module && !self.further_faults.is_empty() {

@@ -164,7 +164,8 @@ fn copy_example(example: &Example, args: &NewArgs, io: &mut Io) -> CommandResult
     let programs = shell_quoted(&args.path.join("programs.json"));
     io.print_note(&format!(
         "wrote the example to {name}; to try it on Debian 12:\n  sudo apt-get install {packages}\n  \
-         interregnum run --programs {programs} --workload {workload} --seeds 0..10 --out report\n"
+         interregnum run --programs {programs} --workload {workload} --seeds 0..10 --out report\n\
+         .github/workflows/fuzz.yml runs it every night in CI\n"
     ));
     Ok(Exit::Passed)
 }

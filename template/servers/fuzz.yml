@@ -1,7 +1,8 @@
 # Tests the servers with new seeds for 30 minutes every night.
 #
-# Set the variable INTERREGNUM_URL of this repository to the git URL of Interregnum. To repeat a failure on another computer,
-# unpack the artifact, and run the printed command in its folder, with `./interregnum`.
+# Set the variable INTERREGNUM_URL of this repository to the git URL of Interregnum. If the example fails, as its README says,
+# so does this job. To repeat a failure on another computer, unpack the artifact with `tar --extract --preserve-permissions`,
+# and run the printed command in its folder, with `./interregnum`.
 name: Fuzz
 
 on:
@@ -21,9 +22,11 @@ jobs:
       URL: ${{ vars.INTERREGNUM_URL }}
     steps:
       - uses: actions/checkout@v7
+      # Programs can list this folder, so it must have the same names as the artifact.
+      - run: rm -rf .git
       - name: Install Interregnum
         run: |
-          cargo install --locked --git "$URL" interregnum
+          cargo install --locked --git "${URL:?set the variable INTERREGNUM_URL}" interregnum
           cp ~/.cargo/bin/interregnum .
       - name: Put the servers into a root folder
         run: |
@@ -39,7 +42,7 @@ jobs:
       - run: ./interregnum fuzz --programs in-root.json --workload WORKLOAD --further-faults all --for 30m --seed "$GITHUB_RUN_ID"
       - name: Pack the report and all that a replay needs
         if: ${{ !cancelled() }}
-        run: tar --create --gzip --exclude .git --file "$RUNNER_TEMP/fuzz.tar.gz" .
+        run: tar --create --gzip --file "$RUNNER_TEMP/fuzz.tar.gz" .
       - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:

@@ -25,6 +25,7 @@ fn make_root(root: &Path) {
     for (path, text) in [
         ("etc/passwd", "root:x:0:0::/root:/bin/sh\ndb:x:70:71::/srv/db:/bin/sh\n"),
         ("etc/db.conf", "first\n"),
+        ("srv/index", ""),
         ("usr/share/db/old", "old\n"),
         ("usr/share/db/moved", "moved\n"),
     ] {
@@ -74,7 +75,8 @@ fn changes_stay_on_the_simulated_disk_and_no_link_leads_out() {
         test ! -e /usr/bin/env -a ! -e /upwards/os-release -a -e /upwards/db.conf
         if [ ! -e /new ]; then
             test "$(cat /absolute)" = first
-            echo second >>/absolute; rm /usr/share/db/old; mv /usr/share/db/moved /usr; mkdir /new; sync
+            exec 3</absolute; echo second >>/absolute; grep -q second <&3; echo CET >/etc/timezone
+            rm /usr/share/db/old; mv /usr/share/db/moved /usr; mkdir /new; sync
             echo unsynced >>/etc/passwd
         fi
         test "$(cat /etc/db.conf)" = "$(printf 'first\nsecond')" -a "$(cat /usr/moved)" = moved
@@ -87,9 +89,30 @@ fn changes_stay_on_the_simulated_disk_and_no_link_leads_out() {
 
 #[test]
 fn a_preparation_can_replace_a_folder_of_the_root() {
-    let prepare = "rm -r /usr/share/db; mkdir /usr/share/db; echo new >/usr/share/db/new; echo second >>/absolute";
-    let script = r#"test "$(ls /usr/share/db)" = new; grep -q second /etc/db.conf"#;
+    let prepare = "rm -r /usr/share/db /srv; mkdir /srv; mkdir /usr/share/db; echo new >/usr/share/db/new; echo second >>/absolute";
+    let script =
+        r#"test "$(ls /usr/share/db)" = new -a -z "$(ls /srv)"; grep -q second /etc/db.conf"#;
     Folder::with_root(script, json!({ "prepare": ["sh", "-ec", prepare] })).fingerprints();
+}
+
+#[test]
+fn an_upgrade_sees_the_folders_of_its_own_root_and_keeps_the_changes() {
+    let script = r#"
+        if [ -e /is-new ]; then
+            test "$(cat /usr/share/db/db.conf)" = "$(printf 'first\nsecond')"; echo wrong, as intended
+        else
+            ls /usr/share/db; echo second >>/absolute; sync
+        fi"#;
+    let folder = Folder::with_root(
+        script,
+        json!({ "upgrade": { "root": "new" }, "prepare": ["ls", "-R", "/usr"] }),
+    );
+    let new = folder.0.path().join("new");
+    make_root(&new);
+    folder.write("new/is-new", "");
+    fs::remove_dir_all(new.join("usr/share/db")).unwrap();
+    symlink("/etc", new.join("usr/share/db")).unwrap();
+    assert_has(&folder.run("run s.json --programs p.json", 1).stdout, "it is `wrong, as intended`");
 }
 
 #[test]
@@ -103,7 +126,7 @@ fn a_start_script_begins_as_root_and_becomes_another_user() {
     Folder::with_root(script, json!({ "user": "db" })).fingerprints();
     let printed =
         Folder::with_root("", json!({ "user": "bd" })).run("run s.json --programs p.json", 70);
-    assert_has(&(printed.stdout + &printed.stderr), "cannot run as `bd`");
+    assert_has(&(printed.stdout + &printed.stderr), "has `bd` in its `user`");
 }
 
 #[test]
@@ -127,17 +150,22 @@ fn a_copy_of_the_root_with_other_times_gives_the_same_runs() {
 
 #[test]
 fn a_replay_names_the_files_that_have_changed() {
-    let folder = Folder::with_root("cat /absolute; test -e /missing || :; echo wrong", json!({}));
+    let folder =
+        Folder::with_root("cat /absolute; test -e /missing || :; ls /srv; echo wrong", json!({}));
+    folder.run("run s.json --programs p.json --out earlier --reduction 0%", 1);
+    folder.write("root/etc/passwd", "root:x:0:0::/:/bin/sh\n");
     let printed = folder.run("run s.json --programs p.json --out report --reduction 0%", 1).stdout;
     let replay = printed.lines().last().unwrap().strip_prefix("interregnum ").unwrap();
     folder.write("root/usr/share/db/old", "unused");
     folder.run(replay, 1);
     folder.write("root/etc/db.conf", "other\n");
     folder.write("root/missing", "");
+    folder.write("root/srv/added", "");
     let error = folder.run(replay, 2).stderr;
+    assert_has(&error, "/srv/added");
     assert_has(&error, "/etc/db.conf");
     assert_has(&error, "/missing");
-    assert!(!error.contains("/usr/share/db/old"), "{error}");
+    assert!(!error.contains("/usr/share/db/old") && !error.contains("passwd"), "{error}");
 }
 
 #[test]
@@ -154,7 +182,7 @@ fn programs_see_the_fixed_processor_unless_they_ask_for_the_real_one() {
         let read =
             |name| fs::read_to_string(folder.0.path().join("o/nodes-0x1").join(name)).unwrap();
         let inputs: Value = serde_json::from_str(&read("inputs.json")).unwrap();
-        let seen = inputs["processors_of_nodes"]["db-0"].as_str().unwrap();
+        let seen = inputs["nodes"]["db-0"]["processor"].as_str().unwrap();
         assert_eq!(seen.starts_with("Simulated x86-64-v3"), can_be_fixed && !is_real, "{seen}");
         assert_has(&read("db-0/log.txt"), &seen[seen.rfind('(').unwrap()..]);
     }

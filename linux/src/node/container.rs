@@ -77,7 +77,9 @@ impl Container {
 
     /// Returns `None` for the user `node`.
     pub(super) fn user(&self) -> Option<String> {
-        self.user.clone().or_else(|| self.root.is_some().then(|| "0".to_owned()))
+        // An image without a user has the empty name.
+        let user = self.user.clone().filter(|user| !user.is_empty());
+        user.or_else(|| self.root.is_some().then(|| "0".to_owned()))
     }
 
     pub(super) fn processor(&self) -> Processor {

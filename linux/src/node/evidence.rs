@@ -1,7 +1,7 @@
 //! The folder in which a failed run leaves the log, the files and the system calls of each node.
 
 use super::lines::{escaped, timestamp};
-use crate::kernel::files::{Files, UsedFile};
+use crate::kernel::files::{Files, Inputs};
 use crate::tracer::Processor;
 use interregnum_core::{NodeId, Span};
 use interregnum_sim::campaign::recording::{CORES_FOLDER, RunInputs};
@@ -100,13 +100,18 @@ impl Evidence {
     }
 
     /// Call this at the end of each life. The last lives end after the run, so each call saves all that is known.
-    pub(super) fn add_inputs(&mut self, host: &str, processor: Processor, files: &[UsedFile]) {
-        let hashes = self.inputs.files.entry(host.to_owned()).or_default();
-        for file in files {
-            let hash = || file.hash().ok().map(|hash| hash.to_string());
-            hashes.entry(file.path.clone()).or_insert_with(hash);
+    pub(super) fn add_inputs(&mut self, reader: &str, processor: Processor, inputs: &Inputs) {
+        if inputs.files.is_empty() {
+            return;
         }
-        self.inputs.processors_of_nodes.insert(host.to_owned(), processor.name());
+        let node = self.inputs.nodes.entry(reader.to_owned()).or_default();
+        node.processor = processor.name();
+        node.listings.extend(inputs.listings.clone());
+        for file in &inputs.files {
+            node.files
+                .entry(file.path.clone())
+                .or_insert_with(|| file.hash().map(|it| it.to_string()));
+        }
         self.inputs.real_processor = Processor::Real.name();
         let release = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
         release.trim().clone_into(&mut self.inputs.real_kernel);

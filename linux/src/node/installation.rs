@@ -176,6 +176,11 @@ impl Version {
         if awaits_setup || !self.program.commands.names.is_empty() {
             variables.insert("ANTITHESIS_OUTPUT_DIR", OUTPUT_FOLDER.to_owned());
         }
+        if self.program.container.root.is_some() {
+            // The fixed times make each compiled module stale. Python would replace it without a sync, which it does not in a
+            // container, and a power failure could then break it.
+            variables.insert("PYTHONDONTWRITEBYTECODE", "1".to_owned());
+        }
         let user = self.program.container.user();
         // The kernel looks up those of other users.
         if user.is_none() {

@@ -716,9 +716,16 @@ impl Drop for Process {
         with_run(|run| {
             if let Some(evidence) = &mut run.evidence {
                 let processor = self.version.program.container.processor();
-                let mut files = self.kernel.files.used_files();
-                files.extend(run.nodes[&self.node()].latest_life.1.prepared.used_files.clone());
-                evidence.add_inputs(&self.host, processor, &files);
+                // An upgrade may have other files at the same paths.
+                let upgrade = if self.version.is_upgrade() { " after its upgrade" } else { "" };
+                let reader = format!("{}{upgrade}", self.host);
+                let prepared = &run.nodes[&self.node()].latest_life.1.prepared;
+                evidence.add_inputs(&reader, processor, &self.kernel.inputs());
+                evidence.add_inputs(
+                    &format!("the preparation of {}", self.host),
+                    processor,
+                    &prepared.inputs,
+                );
             }
             // A refusal drops the machine of its step before the run learns of its end.
             if let Some(evidence) = &mut run.evidence

@@ -68,7 +68,10 @@ impl Version {
         kernel.start_program()?;
         let mut last_lines = LastLines::default();
         match run_alone(&mut kernel, &mut last_lines) {
-            Ok(()) => kernel.files.take_prepared(layout.first_files),
+            Ok(()) => {
+                let inputs = kernel.inputs();
+                kernel.files.take_prepared(layout.first_files, inputs)
+            }
             Err(what) => {
                 let sentence = format!("has a preparation that {what}");
                 Err(Statement::Check(&sentence).with_last_lines(&last_lines.quoted()))

@@ -387,7 +387,8 @@ impl Program {
 
     /// Runs another program from this life of the node on, with the same disk. The first life is 1, and each restart begins
     /// the next one, whatever its cause. The first files of earlier lives stay, unless `program` has others at their paths.
-    /// It inherits nothing else, so it needs its own arguments, mounts and patterns.
+    /// It inherits the commands, the root folder, the user, the working folder and the processor. It needs its own arguments,
+    /// mounts and patterns, and absolute paths for its files in another working folder than `/home/node`.
     ///
     /// # Panics
     /// If `life` is below 2.

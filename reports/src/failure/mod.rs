@@ -27,7 +27,7 @@ use crate::formatting::{abridged, printable_text, property_title};
 use explanation::{Explanation, NodeNames};
 use interregnum_sim::campaign::odds::failure_odds;
 use interregnum_sim::campaign::recording::{
-    record_failure_within, record_without_neighbour, save_program_evidence,
+    RunInputs, record_failure_within, record_without_neighbour, save_program_evidence,
 };
 use interregnum_sim::campaign::shrink::{Effort, Reduction, ShrunkRun};
 use interregnum_sim::registry::{AnySystem, PreparedScenario};
@@ -203,7 +203,12 @@ impl InvestigatedFailure<'_> {
         };
         let prepared =
             system.prepare(scenario).map_err(|_| io::Error::other("the scenario is not valid"))?;
-        save_program_evidence(&*prepared, seed, folder)
+        save_program_evidence(&*prepared, seed, folder)?;
+        let Some(mut inputs) = RunInputs::read(&folder.join(RunInputs::FILE)) else {
+            return Ok(());
+        };
+        inputs.fingerprint = Some(self.run.outcome.fingerprint.to_string());
+        inputs.save_in(folder)
     }
 
     /// Notes the file that has the reduced scenario, so that reports can name the command for it.

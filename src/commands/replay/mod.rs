@@ -234,8 +234,9 @@ fn print_result(
     }
     match args.fingerprint.filter(|expected| *expected != outcome.fingerprint) {
         Some(expected) if !is_unrepeatable(outcome) => {
-            let causes =
-                system.has_real_programs().then(|| inputs::possible_causes(loaded, outcome.seed));
+            let causes = system
+                .has_real_programs()
+                .then(|| inputs::possible_causes(loaded, outcome.seed, expected));
             report_difference(program, outcome, expected, causes, io)
         }
         _ => Exit::of_verdict(summary.verdict()),

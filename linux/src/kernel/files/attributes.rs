@@ -32,7 +32,7 @@ pub(super) fn file_of(kernel: &Kernel, call: &Call, fd: c_int) -> Outcome<Node> 
 }
 
 fn change(kernel: &mut Kernel, node: Node, edit: impl FnOnce(&mut Attributes)) -> Outcome {
-    match kernel.files.make_changeable(node)? {
+    match kernel.make_changeable(node)? {
         Node::Own(file) => {
             let mut attributes = kernel.files.store.inode(file).attributes.clone();
             edit(&mut attributes);

@@ -123,7 +123,7 @@ fn changeable_file(kernel: &mut Kernel, call: &Call, name: &[u8]) -> Outcome<Fil
         return Err(Errno::EPERM.into());
     }
     kernel.require_access(node, W_OK)?;
-    match kernel.files.make_changeable(node)? {
+    match kernel.make_changeable(node)? {
         Node::Own(file) => Ok(file),
         _ => Err(Errno::EOPNOTSUPP.into()),
     }

@@ -149,6 +149,10 @@ pub(super) const FIXED_FILES: &[FixedFile] = &[
 const NAME_SERVICES: &str = "passwd: files\ngroup: files\nhosts: files\nnetworks: files\nprotocols: files\nservices: files\n";
 
 impl FixedFile {
+    pub(super) fn is_constant_setting(&self) -> bool {
+        self.path.starts_with("/etc/") && matches!(self.source, Source::Text(_) | Source::Link(_))
+    }
+
     /// Returns the target of a link that is the same for all processes.
     pub(super) const fn link_target(&self) -> Option<&'static str> {
         match self.source {

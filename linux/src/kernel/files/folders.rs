@@ -28,6 +28,8 @@ pub(in crate::kernel) fn getdents64(kernel: &mut Kernel, call: &mut Call) -> Out
     let mut position = file.position;
     if position == 0 || file.listing.is_empty() {
         kernel.open_file_mut(id).listing = listing_beneath(kernel, folder);
+        kernel.files.tree.real.require_no_denial()?;
+        kernel.files.tree.listed.insert(folder);
     }
     let mut bytes = Vec::new();
     while let Some((found, name)) = next_name(kernel, id, folder, position) {

@@ -140,6 +140,17 @@ pub(in crate::kernel) fn inotify_rm_watch(kernel: &mut Kernel, call: &mut Call) 
 }
 
 impl Kernel {
+    pub(super) fn move_watches(&mut self, old: Node, new: Node) {
+        let watches = &mut self.files.watchers.watches;
+        for ((_, id), watch) in Vec::from_iter(watches.extract_if(.., |(node, _), _| *node == old))
+        {
+            self.files.watchers.watches.insert((new, id), watch);
+            if let Ok(inotify) = self.inotify_mut(id) {
+                inotify.watched.insert(watch.number, new);
+            }
+        }
+    }
+
     fn inotify_mut(&mut self, id: ObjectId) -> Outcome<&mut Inotify> {
         match &mut self.description_mut(id).object {
             Object::Inotify(inotify) => Ok(inotify),

@@ -1,7 +1,7 @@
 //! The tree that a node has before it changes anything.
 
 use super::file_systems::MOUNTED;
-use super::fixed::FIXED_FILES;
+use super::fixed::{FIXED_FILES, Source};
 use super::paths::MAX_LINKS;
 use super::tree::{Node, Tree};
 use super::{FileCopy, Files, PreparedFiles};
@@ -69,7 +69,6 @@ impl Layout {
         let files = FirstFiles::with_separate_syncs(self.level, self.listing_seed);
         let mut builder = Builder { files, tree: Tree::new() };
         builder.add_system(self.root.as_deref())?;
-        builder.tree.home = builder.folder(self.working_folder.as_deref().unwrap_or(HOME))?;
         // A mount may lie inside one with a shorter path.
         let mut mounts: Vec<_> = self.mounts.iter().collect();
         mounts.sort_by_key(|(path, _)| path.len());
@@ -79,6 +78,10 @@ impl Layout {
             let entry =
                 found.map_err(|error| format!("cannot read `{}`: {error}", real.display()))?;
             builder.attach(folder, name, Node::Real(entry));
+        }
+        builder.tree.home = builder.folder(self.working_folder.as_deref().unwrap_or(HOME))?;
+        if self.root.is_some() && self.prepared.is_empty() {
+            builder.add_changeable_settings()?;
         }
         for (path, _) in &self.first_files {
             let (folder, _) = builder.place(path)?;
@@ -98,11 +101,7 @@ impl Layout {
             builder.files.fill(file, bytes);
         }
         if self.root.is_some() {
-            for copy in &self.copies {
-                copy.add_to(&mut builder.files);
-            }
-            builder.tree.copies.clone_from(&self.copies);
-            builder.tree.lay_over_root(&builder.files);
+            builder.tree.add_copies(&self.copies, &mut builder.files);
         }
         Ok((builder.files, builder.tree))
     }
@@ -131,10 +130,9 @@ impl Builder {
         }
         for (index, fixed) in FIXED_FILES.iter().enumerate() {
             let (folder, name) = self.place(fixed.path)?;
-            let is_replaced = self.tree.has_root
-                && FILES_OF_USERS.contains(&fixed.path)
+            let is_of_image = FILES_OF_USERS.contains(&fixed.path)
                 && self.tree.find_beneath(folder, name).is_some();
-            if !is_replaced {
+            if !(self.tree.has_root && (is_of_image || fixed.is_constant_setting())) {
                 self.attach(folder, name, Node::Fixed(index));
             }
         }
@@ -151,6 +149,22 @@ impl Builder {
         }
         self.folder(HOME)?;
         self.tree.processes = self.folder("/proc")?;
+        Ok(())
+    }
+
+    /// The start scripts of images change such files as `/etc/localtime`.
+    fn add_changeable_settings(&mut self) -> Result<(), String> {
+        for fixed in FIXED_FILES.iter().filter(|fixed| fixed.is_constant_setting()) {
+            let (folder, name) = self.place(fixed.path)?;
+            let (kind, mode, text) = match fixed.source {
+                Source::Link(target) => (Kind::Link(target.as_bytes().into()), 0o777, ""),
+                Source::Text(text) => (Kind::Regular, 0o644, text),
+                _ => continue,
+            };
+            if let Some(file) = self.files.add(folder, name, kind, mode) {
+                self.files.fill(file, text.as_bytes());
+            }
+        }
         Ok(())
     }
 
@@ -213,8 +227,14 @@ impl Builder {
                 continue;
             }
             let is_new = self.files.find(parent, name).is_none();
+            let has_file = match self.tree.find_beneath(parent, name) {
+                Some(node @ Node::Real(entry)) => {
+                    self.tree.is_of_root(node) && !self.tree.real.entry(entry).is_folder()
+                }
+                other => other.is_some(),
+            };
             let added = self.files.add(parent, name, Kind::Folder, 0o755);
-            folder = added.ok_or_else(|| {
+            folder = added.filter(|_| !has_file).ok_or_else(|| {
                 format!("cannot have the folder `{path}`, because a file is in the way")
             })?;
             if is_new

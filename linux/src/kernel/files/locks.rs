@@ -63,6 +63,12 @@ impl Lock {
 }
 
 impl Locks {
+    pub(super) fn move_to(&mut self, old: Node, new: Node) {
+        if let Some(locks) = self.0.remove(&old) {
+            self.0.insert(new, locks);
+        }
+    }
+
     fn of(&self, node: Node) -> &[Lock] {
         self.0.get(&node).map_or(&[], Vec::as_slice)
     }

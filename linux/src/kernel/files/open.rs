@@ -143,7 +143,7 @@ fn prepare(kernel: &mut Kernel, place: &Place, node: Node, flags: c_int) -> Outc
         S_IFDIR if wanted & W_OK != 0 || flags & O_CREAT != 0 => return Err(Errno::EISDIR.into()),
         _ => kernel.require_access(node, wanted)?,
     }
-    let node = if wanted & W_OK == 0 { node } else { kernel.files.make_changeable(node)? };
+    let node = if wanted & W_OK == 0 { node } else { kernel.make_changeable(node)? };
     if let Node::Own(file) = node
         && flags & O_TRUNC != 0
         && kind == S_IFREG

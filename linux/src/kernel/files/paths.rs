@@ -97,6 +97,7 @@ impl Kernel {
         };
         let real_name_count = self.files.tree.real.name_count;
         let place = self.walk(path.process, start, &path.text, last_link, &mut 0);
+        self.files.tree.real.require_no_denial()?;
         if self.files.tree.real.name_count > real_name_count {
             self.note_loading();
         }
@@ -147,7 +148,7 @@ impl Kernel {
             place = Place { folder, name: name.to_vec(), node, must_be_folder: false };
             let Some(node) = node else { continue };
             if let Node::Real(real) = node {
-                self.files.tree.real.entry(real).note_use();
+                self.files.tree.real.entry_mut(real).is_used = true;
             }
             let treatment = if names.peek().is_none() { last_link } else { LastLink::Follow };
             match treatment {

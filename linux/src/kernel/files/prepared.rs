@@ -1,7 +1,7 @@
 //! The files that a step of preparation has left. They count as durable before the first life.
 
 use super::tree::Tree;
-use super::{Files, UsedFile};
+use super::{Files, Inputs};
 use interregnum_files::{FileId, FirstFiles, Kind, Name};
 
 /// Each start of a node copies them.
@@ -13,7 +13,7 @@ pub(crate) struct PreparedFiles {
     entries: Vec<Entry>,
     /// The names of the root folder that are gone or have another file, each after the index of its folder.
     hidden: Vec<(Option<usize>, Name)>,
-    pub(crate) used_files: Vec<UsedFile>,
+    pub(crate) inputs: Inputs,
     /// The first files with which the preparation began. The entries have what has become of them.
     pub(super) first_files: Vec<(String, Vec<u8>)>,
 }
@@ -33,6 +33,7 @@ impl Files {
     pub(crate) fn take_prepared(
         &mut self,
         first_files: Vec<(String, Vec<u8>)>,
+        inputs: Inputs,
     ) -> Result<PreparedFiles, String> {
         self.absorb_all_mappings();
         self.empty_volatile_folders();
@@ -48,6 +49,9 @@ impl Files {
                 }
             }
             for (name, file) in &self.store.inode(id).entries {
+                if self.is_only_visited(*file) {
+                    continue;
+                }
                 let inode = self.store.inode(*file);
                 let kind = inode.attributes.kind.clone();
                 if kind == Kind::Folder {
@@ -69,11 +73,15 @@ impl Files {
                 });
             }
         }
-        Ok(PreparedFiles { entries, hidden, used_files: self.used_files(), first_files })
+        Ok(PreparedFiles { entries, hidden, inputs, first_files })
     }
 }
 
 impl PreparedFiles {
+    pub(super) const fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+
     /// An error continues the name of the node.
     pub(super) fn add_to(&self, files: &mut FirstFiles, tree: &mut Tree) -> Result<(), String> {
         let mut ids = Vec::new();
@@ -92,7 +100,14 @@ impl PreparedFiles {
             ids.push(file);
         }
         for (folder, name) in &self.hidden {
-            tree.hidden.insert((folder.map_or(FileId::ROOT, |index| ids[index]), name.clone()));
+            let folder = folder.map_or(FileId::ROOT, |index| ids[index]);
+            tree.hidden.insert((folder, name.clone()));
+            // Each node has some folders, such as `/var/log`, which already show their real ones.
+            let mut unvisited = Vec::from_iter(files.find(folder, name));
+            while let Some(file) = unvisited.pop() {
+                tree.covered.remove(&file);
+                unvisited.extend(files.store().inode(file).entries.values());
+            }
         }
         Ok(())
     }

@@ -1,14 +1,15 @@
 //! The real files that a node can read. Each is looked up once in a life.
 
+use super::inputs::UsedFile;
 use super::real_failure;
 use super::tree::Node;
-use crate::kernel::call::Outcome;
-use interregnum_core::{Fingerprint, FingerprintHasher, WallTime};
+use crate::kernel::call::{Outcome, Stop};
+use interregnum_core::WallTime;
 use interregnum_files::{FIRST_TIME, FileId, Name, number_of};
 use libc::{O_NOFOLLOW, O_NONBLOCK, S_IFDIR, S_IFLNK, S_IFMT, S_IFREG};
 use nix::errno::Errno;
-use std::cell::Cell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs::{self, File, Metadata};
 use std::io::{self, Read};
@@ -29,9 +30,10 @@ pub(super) struct RealFiles {
     mounts: Vec<(PathBuf, String)>,
     /// The number of different names that were looked up and remembered.
     pub(super) name_count: usize,
+    denied_path: OnceCell<PathBuf>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Origin {
     /// A folder of this computer such as `/usr`.
     System,
@@ -40,53 +42,11 @@ pub(super) enum Origin {
     Root,
 }
 
-/// A real file on which a run depends. It need not exist.
-#[derive(Clone, Debug)]
-pub(crate) struct UsedFile {
-    /// The path at which the node sees it.
-    pub(crate) path: String,
-    real_path: PathBuf,
-    is_of_system: bool,
-}
-
-impl UsedFile {
-    /// Returns a hash of all that a program can learn of the file now.
-    pub(crate) fn hash(&self) -> io::Result<Fingerprint> {
-        let metadata = fs::symlink_metadata(&self.real_path)?;
-        let content = if metadata.is_file() {
-            hash_of_file(&self.real_path)?
-        } else if metadata.is_dir() {
-            Fingerprint::of(&Vec::from_iter(BTreeSet::from_iter(names_in(&self.real_path))))
-        } else {
-            Fingerprint::of(fs::read_link(&self.real_path)?.as_os_str().as_bytes())
-        };
-        let time = if self.is_of_system && metadata.is_file() { metadata.mtime() } else { 0 };
-        let is_executable = metadata.mode() & 0o111 != 0;
-        Ok(Fingerprint::of(&(content, time, is_executable)))
-    }
-}
-
-pub(crate) fn hash_of_file(path: &Path) -> io::Result<Fingerprint> {
-    let mut file = File::open(path)?;
-    let mut hasher = FingerprintHasher::new();
-    let mut part = Vec::new();
-    while file.by_ref().take(1 << 20).read_to_end(&mut part)? > 0 {
-        hasher.add_bytes(&part);
-        part.clear();
-    }
-    Ok(hasher.fingerprint())
-}
-
-fn names_in(folder: &Path) -> Vec<Name> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-    entries.map(|entry| entry.file_name().as_bytes().into()).collect()
-}
-
 pub(super) struct RealEntry {
     real_path: PathBuf,
     pub(super) origin: Origin,
-    /// True if a path has led to the file, or the folder has been listed.
-    is_used: Cell<bool>,
+    /// True if a path has led to the file, and not only a listing of its folder.
+    pub(super) is_used: bool,
     /// The own file that has taken its place.
     pub(super) copy: Option<FileId>,
     pub(super) parent: Node,
@@ -106,13 +66,6 @@ impl RealEntry {
         self.mode & S_IFMT == S_IFDIR
     }
 
-    pub(super) fn note_use(&self) {
-        // A path that only leads through a folder does not depend on its other names.
-        if !self.is_folder() {
-            self.is_used.set(true);
-        }
-    }
-
     /// Returns all bytes of a regular file.
     pub(super) fn read(&self) -> Outcome<Vec<u8>> {
         let mut bytes = Vec::new();
@@ -127,6 +80,9 @@ impl RealEntry {
         let opened =
             File::options().read(true).custom_flags(O_NOFOLLOW | O_NONBLOCK).open(&self.real_path);
         opened.map_err(|error| match error.kind() {
+            io::ErrorKind::PermissionDenied if self.origin == Origin::Root => {
+                denial_of(&self.real_path)
+            }
             io::ErrorKind::PermissionDenied => Errno::EACCES.into(),
             _ => real_failure(&format!("open `{}`", self.real_path.display()), error),
         })
@@ -171,7 +127,8 @@ impl RealFiles {
         if entry.is_folder() {
             return Some(id);
         }
-        if entry.origin == Origin::Root {
+        // With a root folder, no link may lead to the system of this computer.
+        if self.mounts.iter().any(|(_, path)| path.is_empty()) {
             return None;
         }
         let real_path = entry.real_path.canonicalize().ok()?;
@@ -199,26 +156,36 @@ impl RealFiles {
 
     /// Returns the names in a folder, in any order.
     pub(super) fn names(&self, folder: RealId) -> Vec<Name> {
-        self.entry(folder).is_used.set(true);
-        names_in(&self.entry(folder).real_path)
+        let entry = self.entry(folder);
+        let entries =
+            self.note_denial(fs::read_dir(&entry.real_path), &entry.real_path, entry.origin);
+        entries.into_iter().flatten().flatten().map(|it| it.file_name().as_bytes().into()).collect()
+    }
+
+    fn note_denial<T>(&self, result: io::Result<T>, path: &Path, origin: Origin) -> Option<T> {
+        if origin == Origin::Root && result.as_ref().is_err_and(is_denial) {
+            self.denied_path.get_or_init(|| path.to_owned());
+        }
+        result.ok()
+    }
+
+    /// Fails if the real user has been kept from a part of the root folder. A run would otherwise depend on that user.
+    pub(super) fn require_no_denial(&self) -> Outcome<()> {
+        self.denied_path.get().map_or(Ok(()), |path| Err(denial_of(path)))
     }
 
     /// Returns the files that programs have used, or have looked for in vain.
     pub(super) fn used_files(&self) -> Vec<UsedFile> {
         let mut files = Vec::new();
         for entry in &self.entries {
-            let mut real_paths =
-                Vec::from_iter(entry.is_used.get().then(|| entry.real_path.clone()));
+            let is_used = entry.is_used || entry.is_folder();
+            let mut real_paths = Vec::from_iter(is_used.then(|| entry.real_path.clone()));
             for (name, _) in entry.children.iter().filter(|(_, child)| child.is_none()) {
                 real_paths.push(entry.real_path.join(OsStr::from_bytes(name)));
             }
             for real_path in real_paths {
                 let Some(path) = self.visible_path(&real_path.to_string_lossy()) else { continue };
-                files.push(UsedFile {
-                    path,
-                    real_path,
-                    is_of_system: entry.origin == Origin::System,
-                });
+                files.push(UsedFile { path, real_path, origin: entry.origin });
             }
         }
         files
@@ -247,11 +214,11 @@ impl RealFiles {
         inode: u64,
         origin: Origin,
     ) -> Option<RealId> {
-        let metadata = fs::symlink_metadata(&real_path).ok()?;
+        let metadata = self.note_denial(fs::symlink_metadata(&real_path), &real_path, origin)?;
         let mut entry = RealEntry {
             real_path,
             origin,
-            is_used: Cell::new(false),
+            is_used: false,
             copy: None,
             parent,
             name: name.into(),
@@ -275,6 +242,15 @@ impl RealFiles {
     }
 }
 
+fn is_denial(error: &io::Error) -> bool {
+    error.kind() == io::ErrorKind::PermissionDenied
+}
+
+fn denial_of(path: &Path) -> Stop {
+    let reason = "you may not read it; make the root folder your own with `chown -R`";
+    real_failure(&format!("use `{}`", path.display()), reason)
+}
+
 fn is_of_system(real_path: &Path) -> bool {
     super::layout::SYSTEM_FOLDERS
         .iter()
@@ -283,7 +259,7 @@ fn is_of_system(real_path: &Path) -> bool {
 
 /// Files of the system that not all users can read stay closed, even if the test runs as root. In a root folder,
 /// they stay private, because some servers require that.
-fn mode_of(metadata: &Metadata, origin: Origin) -> Option<u32> {
+pub(super) fn mode_of(metadata: &Metadata, origin: Origin) -> Option<u32> {
     let kind = metadata.mode() & S_IFMT;
     let mut permissions = match kind {
         S_IFLNK => 0o777,

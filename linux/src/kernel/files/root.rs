@@ -3,38 +3,65 @@
 //! A folder becomes an own one when a program first finds it, and a file before its first change. Such a *copy* counts as a
 //! first file, so no power failure can take it. Each later life begins with the copies of the earlier ones.
 
+use super::Files;
 use super::real::{Origin, RealId};
 use super::tree::{Node, Tree};
-use super::{Files, UsedFile};
+use crate::kernel::Kernel;
 use crate::kernel::call::Outcome;
-use interregnum_files::{FileId, FirstFiles, Kind, Name};
+use interregnum_files::{FIRST_TIME, FileId, FirstFiles, Kind, Name};
 use nix::errno::Errno;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 #[derive(Clone, Debug)]
 pub(crate) struct FileCopy {
+    file: FileId,
     folder: FileId,
     name: Name,
     kind: Kind,
     mode: u32,
+    inode: u64,
     bytes: Arc<[u8]>,
 }
 
-impl FileCopy {
-    /// After an upgrade, other first files may have taken its place.
-    pub(super) fn add_to(&self, files: &mut FirstFiles) {
-        if files.store().exists(self.folder)
-            && files.find(self.folder, &self.name).is_none()
-            && let Some(file) = files.add(self.folder, &self.name, self.kind.clone(), self.mode)
-        {
-            files.fill(file, &self.bytes);
+impl Tree {
+    /// Adds the copies of earlier lives. After an upgrade, other first files may have their places, and another root folder may lack
+    /// a folder. That stays only for the sake of a changed file.
+    pub(super) fn add_copies(&mut self, copies: &[FileCopy], files: &mut FirstFiles) {
+        let mut needed = BTreeSet::new();
+        for copy in copies.iter().rev() {
+            if copy.kind != Kind::Folder || needed.contains(&copy.file) {
+                needed.extend([copy.file, copy.folder]);
+            }
+        }
+        self.lay_over_root(files);
+        for copy in copies {
+            let FileCopy { folder, name, .. } = copy;
+            if !files.store().exists(*folder) || files.find(*folder, name).is_some() {
+                continue;
+            }
+            let real_folder = match self.find_beneath(*folder, name) {
+                Some(Node::Real(real)) if self.real.entry(real).is_folder() => Some(real),
+                _ => None,
+            };
+            if real_folder.is_none() && !needed.contains(&copy.file) {
+                continue;
+            }
+            let Some(file) = files.add(*folder, name, copy.kind.clone(), copy.mode) else {
+                continue;
+            };
+            files.fill(file, &copy.bytes);
+            files.set_number(file, copy.inode);
+            self.hidden.insert((*folder, name.clone()));
+            if let Some(real) = real_folder.filter(|_| copy.kind == Kind::Folder) {
+                self.covered.insert(file, real);
+            }
+            self.copies.push(copy.clone());
         }
     }
-}
 
-impl Tree {
     /// Lets each first folder show its real one. No real name comes back when a first file is removed.
-    pub(super) fn lay_over_root(&mut self, files: &FirstFiles) {
+    fn lay_over_root(&mut self, files: &FirstFiles) {
         let store = files.store();
         let mut unvisited = vec![FileId::ROOT];
         while let Some(folder) = unvisited.pop() {
@@ -67,8 +94,12 @@ impl Files {
         self.tree.copies.clone()
     }
 
-    pub(crate) fn used_files(&self) -> Vec<UsedFile> {
-        self.tree.real.used_files()
+    /// Returns true for a folder of the root folder in which nothing has changed.
+    pub(super) fn is_only_visited(&self, file: FileId) -> bool {
+        let inode = self.store.inode(file);
+        self.tree.covers_part_of_root(file)
+            && inode.changed() == FIRST_TIME
+            && inode.entries.values().all(|inner| self.is_only_visited(*inner))
     }
 
     /// Turns a folder of the root folder into an own one.
@@ -85,36 +116,45 @@ impl Files {
         }
     }
 
-    /// Turns a file of the root folder into an own one. Earlier descriptors of it keep reading its old content.
-    pub(super) fn make_changeable(&mut self, node: Node) -> Outcome<Node> {
-        let Node::Real(real) = node else { return Ok(node) };
-        let entry = self.tree.real.entry(real);
-        if entry.origin != Origin::Root {
-            return Ok(node);
-        }
-        let file = match (entry.copy, &entry.link_target) {
-            (Some(file), _) if self.store.exists(file) => file,
-            (Some(_), _) => return Err(Errno::ENOENT.into()),
-            (None, Some(target)) => self.add_copy(real, Kind::Link(target.clone()), Arc::default()),
-            (None, None) if entry.size > self.store.free_bytes() => {
-                return Err(Errno::ENOSPC.into());
-            }
-            (None, None) => self.add_copy(real, Kind::Regular, entry.read()?.into()),
-        };
-        Ok(Node::Own(file))
-    }
-
     fn add_copy(&mut self, real: RealId, kind: Kind, bytes: Arc<[u8]>) -> FileId {
-        let entry = self.tree.real.entry_mut(real);
+        let entry = self.tree.real.entry(real);
         let Node::Own(folder) = entry.parent else {
             unreachable!("each folder that a program has found is an own one")
         };
         let name = entry.name.clone();
         let mode = entry.mode & 0o777;
-        let file = self.store.add_first_file(folder, &name, (kind.clone(), mode), &bytes);
-        entry.copy = Some(file);
+        let inode = entry.inode;
+        let file = self.store.add_first_file(folder, &name, (kind.clone(), mode, inode), &bytes);
         self.tree.hidden.insert((folder, name.clone()));
-        self.tree.copies.push(FileCopy { folder, name, kind, mode, bytes });
+        self.tree.copies.push(FileCopy { file, folder, name, kind, mode, inode, bytes });
         file
+    }
+}
+
+impl Kernel {
+    /// Turns a file of the root folder into an own one. Only the mappings that it has so far keep its old content.
+    pub(super) fn make_changeable(&mut self, node: Node) -> Outcome<Node> {
+        let Node::Real(real) = node else { return Ok(node) };
+        let files = &mut self.files;
+        let entry = files.tree.real.entry(real);
+        let file = match &entry.link_target {
+            _ if entry.origin != Origin::Root => return Ok(node),
+            _ if let Some(file) = entry.copy => return Ok(Node::Own(file)),
+            Some(target) => files.add_copy(real, Kind::Link(target.clone()), Arc::default()),
+            None if entry.size > files.store.free_bytes() => return Err(Errno::ENOSPC.into()),
+            None => files.add_copy(real, Kind::Regular, entry.read()?.into()),
+        };
+        let copy = Node::Own(file);
+        // One call may have found the file by two paths.
+        files.tree.real.entry_mut(real).copy = Some(file);
+        files.locks.move_to(node, copy);
+        self.move_watches(node, copy);
+        for id in Vec::from_iter(self.objects.all().map(|(id, _)| id)) {
+            if self.node_of(id) == Some(node) {
+                self.open_file_mut(id).node = copy;
+                self.files.store.open(file);
+            }
+        }
+        Ok(copy)
     }
 }

@@ -358,7 +358,7 @@ pub(in crate::kernel) fn truncate(kernel: &mut Kernel, call: &mut Call) -> Outco
         S_IFDIR => return Err(Errno::EISDIR.into()),
         _ => return Err(Errno::EINVAL.into()),
     }
-    let Node::Own(file) = kernel.files.make_changeable(node)? else {
+    let Node::Own(file) = kernel.make_changeable(node)? else {
         return Err(Errno::EACCES.into());
     };
     kernel.resize_file(call, file, length)

@@ -39,6 +39,8 @@ pub(super) struct Tree {
     pub(super) hidden: BTreeSet<(FileId, Name)>,
     pub(super) copies: Vec<FileCopy>,
     pub(super) has_root: bool,
+    /// The folders whose names a program has read.
+    pub(super) listed: BTreeSet<Node>,
     pub(super) read_only: BTreeSet<FileId>,
     /// The folders that a power failure empties.
     pub(super) volatile: Vec<FileId>,
@@ -58,6 +60,7 @@ impl Tree {
             hidden: BTreeSet::new(),
             copies: Vec::new(),
             has_root: false,
+            listed: BTreeSet::new(),
             read_only: BTreeSet::new(),
             volatile: Vec::new(),
             mount_points: LiteMap::new(),

@@ -134,7 +134,8 @@ impl Kernel {
                 return Ok(path);
             }
         }
-        Err(format!("cannot run `{name}`: the node has no such program in its `PATH`, `{folders}`"))
+        let owner = if self.has_root() { "its root folder" } else { "the node" };
+        Err(format!("cannot run `{name}`: {owner} has no such program in the `PATH` `{folders}`"))
     }
 
     /// Returns the loader of a binary, unless it needs none or Linux finds the right one by itself.

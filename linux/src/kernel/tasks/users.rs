@@ -175,7 +175,7 @@ impl Kernel {
         let help =
             interregnum_sim::scenario::suggest_name(wanted, "it has", names).unwrap_or_default();
         Err(format!(
-            "cannot run as `{}`, because its `{path}` lacks that name; {help}",
+            "has `{}` in its `user`, but its `{path}` lacks that name; {help}",
             wanted.escape_debug()
         ))
     }

@@ -88,7 +88,18 @@ impl ProgramReader<'_> {
             working_folder: fields.working_folder.map(|it| path_in_node(Path::new(it))),
             has_real_processor: fields.real_processor,
         };
-        if let Err(mistake) = container.locate_root() {
+        if fields.working_folder.is_some_and(|folder| folder.contains(['{', '\0'])) {
+            self.report(
+                &format!("{path}.working_folder"),
+                "this path can have neither placeholders nor zero bytes",
+            );
+        }
+        if fields.root == Some("") {
+            self.report(
+                &format!("{path}.root"),
+                "found an empty text, expected the path of a folder",
+            );
+        } else if let Err(mistake) = container.locate_root() {
             self.report(&format!("{path}.root"), mistake);
         }
         container

@@ -18,7 +18,7 @@ mod run_log;
 pub use failure_names::FailureNames;
 pub use failure_trace::{FailureTrace, trace_failure};
 pub use program_evidence::{CORES_FOLDER, save_evidence_with_cores, save_program_evidence};
-pub use run_inputs::RunInputs;
+pub use run_inputs::{NodeInputs, RunInputs};
 pub use run_log::{LogEntry, LogKind, LogLine, RunLog, usual_log_patterns};
 
 use crate::registry::{AnySystem, PreparedScenario};

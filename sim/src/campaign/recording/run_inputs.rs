@@ -14,10 +14,23 @@ pub struct RunInputs {
     pub real_processor: String,
     /// The release of the computer's Linux.
     pub real_kernel: String,
-    /// The name of the processor that each host has seen.
-    pub processors_of_nodes: BTreeMap<String, String>,
-    /// For each host, the hash of each real file by the path at which it was seen. `None` if the file is missing.
-    pub files: BTreeMap<String, BTreeMap<String, Option<String>>>,
+    /// That of the failed run, also if the record is of its reduced form.
+    pub fingerprint: Option<String>,
+    /// The inputs of each node, by its host name. An upgrade and a preparation count as further nodes.
+    pub nodes: BTreeMap<String, NodeInputs>,
+}
+
+/// The part of [`RunInputs`] that concerns one node. Its paths are those that the node sees.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct NodeInputs {
+    /// The name of the processor that it has seen.
+    pub processor: String,
+    /// The hash of each real file, or `None` if the file is missing.
+    pub files: BTreeMap<String, Option<String>>,
+    /// The names in each folder that it has listed.
+    pub listings: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl RunInputs {
@@ -43,13 +56,19 @@ impl RunInputs {
     /// Returns the paths that both runs have used, and at which they have found different files. Two runs are equal until they
     /// meet such a file, so the files that only one of them has used are no cause.
     #[must_use]
-    pub fn files_changed_since(&self, earlier: &Self) -> BTreeSet<&str> {
+    pub fn files_changed_since(&self, earlier: &Self) -> BTreeSet<String> {
         let mut changed = BTreeSet::new();
-        for (host, hashes) in &self.files {
-            for (path, hash) in hashes {
-                let old = earlier.files.get(host).and_then(|old| old.get(path));
-                if old.is_some_and(|old| old != hash) {
-                    changed.insert(path.as_str());
+        for (host, new) in &self.nodes {
+            let Some(old) = earlier.nodes.get(host) else { continue };
+            for (path, hash) in &new.files {
+                if old.files.get(path).is_some_and(|old_hash| old_hash != hash) {
+                    changed.insert(path.clone());
+                }
+            }
+            for (folder, names) in &new.listings {
+                let old_names = old.listings.get(folder).unwrap_or(names);
+                for name in names.symmetric_difference(old_names) {
+                    changed.insert(format!("{}/{name}", folder.trim_end_matches('/')));
                 }
             }
         }

@@ -1,0 +1,83 @@
+//! The real files on which a life of a node has depended. A replay that differs compares them.
+
+use super::real::{Origin, mode_of};
+use super::tree::Node;
+use crate::kernel::Kernel;
+use interregnum_core::{Fingerprint, FingerprintHasher};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
+use std::io::{self, Read};
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+#[derive(Debug, Default)]
+pub(crate) struct Inputs {
+    pub(crate) files: Vec<UsedFile>,
+    /// The names of the real files in each folder that was listed, by its path in the node.
+    pub(crate) listings: BTreeMap<String, BTreeSet<String>>,
+}
+
+/// It need not exist.
+#[derive(Debug)]
+pub(crate) struct UsedFile {
+    /// The path at which the node sees it.
+    pub(crate) path: String,
+    pub(super) real_path: PathBuf,
+    pub(super) origin: Origin,
+}
+
+impl UsedFile {
+    /// Returns a hash of all that a program can learn of the file now, apart from the names in a folder.
+    pub(crate) fn hash(&self) -> Option<Fingerprint> {
+        let metadata = fs::symlink_metadata(&self.real_path).ok()?;
+        let mode = mode_of(&metadata, self.origin)?;
+        let content = if metadata.is_file() {
+            hash_of_file(&self.real_path).ok()
+        } else {
+            let target = fs::read_link(&self.real_path).ok();
+            target.map(|target| Fingerprint::of(target.as_os_str().as_bytes()))
+        };
+        let has_own_time = self.origin == Origin::System && metadata.is_file();
+        Some(Fingerprint::of(&(mode, content, has_own_time.then(|| metadata.mtime()))))
+    }
+}
+
+pub(crate) fn hash_of_file(path: &Path) -> io::Result<Fingerprint> {
+    let mut file = File::open(path)?;
+    let mut hasher = FingerprintHasher::new();
+    let mut part = Vec::new();
+    while file.by_ref().take(1 << 20).read_to_end(&mut part)? > 0 {
+        hasher.add_bytes(&part);
+        part.clear();
+    }
+    Ok(hasher.fingerprint())
+}
+
+impl Kernel {
+    pub(crate) fn inputs(&self) -> Inputs {
+        let tree = &self.files.tree;
+        let mut listings = BTreeMap::new();
+        for &folder in tree.listed.iter().filter(|folder| self.exists(**folder)) {
+            let mut names = Vec::new();
+            match folder {
+                Node::Real(real) => names = tree.real.names(real),
+                Node::Own(id) => {
+                    names.extend(
+                        tree.attached.get(&id).into_iter().flat_map(|it| it.keys().cloned()),
+                    );
+                    names.extend(
+                        tree.covered.get(&id).into_iter().flat_map(|it| tree.real.names(*it)),
+                    );
+                }
+                Node::Fixed(_) | Node::Process(..) => {}
+            }
+            if !names.is_empty() {
+                let path = String::from_utf8_lossy(&self.path_of(folder)).into_owned();
+                let names = names.iter().map(|name| String::from_utf8_lossy(name).into_owned());
+                listings.insert(path, names.collect());
+            }
+        }
+        Inputs { files: tree.real.used_files(), listings }
+    }
+}
