@@ -47,7 +47,9 @@ impl WorkloadArgs {
                 );
             }
             if paths.is_empty() {
-                return Err("the file of `--programs` has a client, so name a `--workload` or a scenario file\n");
+                return Err(
+                    "the file of `--programs` has a client, so name a `--workload` or a scenario file\n",
+                );
             }
             return Ok(());
         };

@@ -92,6 +92,11 @@ pub trait Frontend<M: Machine>: Sized + 'static {
         Vec::new()
     }
 
+    /// Returns the result of [`System::needs_warm_up`].
+    fn needs_warm_up(system: &Simulation<M, Self>, setup: &Setup<'_, Simulation<M, Self>>) -> bool {
+        false
+    }
+
     /// Returns the result of [`System::may_spare_clients`].
     fn may_spare_clients(setup: &Setup<'_, Simulation<M, Self>>) -> bool {
         false

@@ -58,6 +58,10 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
         self.nodes_with_programs(setup.scenario.cluster.nodes)
     }
 
+    fn needs_warm_up(&self, setup: &Setup<'_, Self>) -> bool {
+        F::needs_warm_up(self, setup)
+    }
+
     fn may_spare_clients(&self, setup: &Setup<'_, Self>) -> bool {
         F::may_spare_clients(setup)
     }

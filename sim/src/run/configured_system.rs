@@ -41,6 +41,7 @@ pub(crate) trait ConfiguredSystem {
     fn program_nodes(&self) -> NodeSet;
     fn commands(&self) -> Vec<NodeCommand>;
     fn may_spare_clients(&self) -> bool;
+    fn needs_warm_up(&self) -> bool;
     fn always_healed(&self) -> NodeSet;
     fn unworkable_settings(&self) -> Vec<Mistake>;
     fn probes(&self) -> Option<Vec<&'static str>>;
@@ -163,6 +164,10 @@ impl<S: System> ConfiguredSystem for WithSetup<'_, S> {
 
     fn commands(&self) -> Vec<NodeCommand> {
         self.system.commands(self.setup)
+    }
+
+    fn needs_warm_up(&self) -> bool {
+        self.system.needs_warm_up(self.setup)
     }
 
     fn may_spare_clients(&self) -> bool {

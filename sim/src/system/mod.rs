@@ -204,6 +204,11 @@ pub trait System: Send + Sync + 'static {
         false
     }
 
+    /// Returns true if the clients of real programs must get time before the first random fault in each run, and not only in most.
+    fn needs_warm_up(&self, setup: &Setup<'_, Self>) -> bool {
+        false
+    }
+
     /// Returns the commands of the real programs, each name once.
     fn commands(&self, setup: &Setup<'_, Self>) -> Vec<crate::cluster::NodeCommand> {
         Vec::new()

@@ -138,6 +138,13 @@ impl Frontend<Process> for Command {
         checks
     }
 
+    /// A run in which no update succeeds during the faults is inconclusive, and so then is its whole range of seeds.
+    fn needs_warm_up(system: &ProgramsSystem, setup: &Setup<'_, ProgramsSystem>) -> bool {
+        let mut processes = system.deploy(setup).into_iter().flat_map(|it| it.processes);
+        Self::has_clients(system)
+            && !processes.any(|it| it.config.installation.versions()[0].program.has_faults_at_start)
+    }
+
     /// A lock must outlive the client that holds it.
     fn may_spare_clients(setup: &Setup<'_, ProgramsSystem>) -> bool {
         setup.scenario.workload.contains_key("name") && setup.load.name != Kind::Lock

@@ -193,7 +193,7 @@ impl RandomFaults {
     fn add_warm_up(&mut self, cluster: &ClusterInfo<'_>, seed: u64) {
         let mut rng = SeededRng::new(seed, RandomSource::Chaos(u8::MAX - 3));
         let length = cluster.chaos_length;
-        if rng.chance(Ratio::ppm(150_000)) {
+        if rng.chance(Ratio::ppm(150_000)) && !cluster.needs_warm_up {
             return;
         }
         let delay = rng.between(length.mul_div_floor(1, 20), length.mul_div_floor(1, 8));

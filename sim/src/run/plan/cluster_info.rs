@@ -47,6 +47,7 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) program_nodes: NodeSet,
     /// True if the clients are programs, and the workload does not test their death.
     pub(super) may_spare_clients: bool,
+    pub(super) needs_warm_up: bool,
     /// The names of the commands of those programs.
     pub(super) commands: Vec<&'static str>,
     /// The names of the processes of a node. Empty if a node runs only one.
@@ -156,6 +157,7 @@ impl<'s> ClusterInfo<'s> {
                 .difference(NodeKind::services(&kinds)),
             commands,
             may_spare_clients: system.may_spare_clients(),
+            needs_warm_up: system.needs_warm_up(),
             has_old_replies: classes.contains(&MessageFilter::OLD_REPLIES),
             parts: Some(system.parts()).filter(|parts| parts.len() > 1).unwrap_or_default(),
             seams: seams_with(system.seams()).into_iter().filter(is_frequent).collect(),

@@ -224,6 +224,7 @@ mod tests {
             program_nodes: NodeSet::EMPTY,
             commands: Vec::new(),
             may_spare_clients: false,
+            needs_warm_up: false,
             parts: &["main", "proxy"],
             seams: vec!["send", "reply"],
             tolerance: Tolerance::of(ChaosKind::ALL),
