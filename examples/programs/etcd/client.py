@@ -75,13 +75,19 @@ class Client:
                 self.call("kv/put", key=encoded(f"key/{key}"), value=encoded(value))
                 return {"type": "write_ok"}
             case {"type": "cas", "key": key, "from": old, "to": new}:
-                return self.compare_and_set(encoded(f"key/{key}"), encoded(old), encoded(new))
+                return self.compare_and_set(
+                    encoded(f"key/{key}"), encoded(old), encoded(new)
+                )
             case {"type": "add", "element": element}:
-                self.call("kv/put", key=encoded(f"set/{element}"), value=encoded(element))
+                self.call(
+                    "kv/put", key=encoded(f"set/{element}"), value=encoded(element)
+                )
                 return {"type": "add_ok"}
             case {"type": "read"}:
                 # The character after "/" is "0".
-                response = self.call("kv/range", key=encoded("set/"), range_end=encoded("set0"))
+                response = self.call(
+                    "kv/range", key=encoded("set/"), range_end=encoded("set0")
+                )
                 return {"type": "read_ok", "value": values_in(response)}
             case {"type": "acquire", "lease_ms": lease_ms}:
                 # The margin allows for a server whose clock runs fast.
@@ -110,7 +116,9 @@ class Client:
         response = self.call(
             "kv/txn",
             compare=[{"key": key, "target": "CREATE", "create_revision": 0}],
-            success=[{"request_put": {"key": key, "value": self.owner, "lease": lease}}],
+            success=[
+                {"request_put": {"key": key, "value": self.owner, "lease": lease}}
+            ],
         )
         if not response.get("succeeded"):
             return error(REFUSED, "the lock is taken")
@@ -132,7 +140,9 @@ def main() -> None:
         message = json.loads(line)
         request = message["body"]
         if request["type"] == "init":
-            client = Client(request["servers"]["db"] + request["servers"].get("new", []))
+            client = Client(
+                request["servers"]["db"] + request["servers"].get("new", [])
+            )
             reply: Body = {"type": "init_ok"}
         else:
             reply = client.answer(request)

@@ -36,7 +36,9 @@ class Connection:
     """Each method raises an OSError if the server fails or refuses."""
 
     def __init__(self, host: str, port: int = 6379) -> None:
-        self.stream = socket.create_connection((host, port), TIMEOUT_SECONDS).makefile("rw")
+        self.stream = socket.create_connection((host, port), TIMEOUT_SECONDS).makefile(
+            "rw"
+        )
 
     def call(self, *words: object) -> Any:
         parts = [f"${len(str(word))}\r\n{word}\r\n" for word in words]
@@ -72,7 +74,9 @@ class Client:
         for host in self.servers["sentinel"]:
             try:
                 sentinel = Connection(host, 26379)
-                address, _ = sentinel.call("sentinel", "get-master-addr-by-name", "main")
+                address, _ = sentinel.call(
+                    "sentinel", "get-master-addr-by-name", "main"
+                )
                 return Connection(address)
             except OSError:
                 continue
@@ -95,7 +99,9 @@ class Client:
         match request:
             case {"type": "acquire", "lease_ms": lease_ms}:
                 self.owner = os.urandom(8).hex()
-                if redis.call("set", "lock", self.owner, "nx", "px", lease_ms + MARGIN_MS):
+                if redis.call(
+                    "set", "lock", self.owner, "nx", "px", lease_ms + MARGIN_MS
+                ):
                     return {"type": "acquire_ok"}
                 return error(REFUSED, "the lock is taken")
             case {"type": "release"}:
@@ -105,7 +111,9 @@ class Client:
                 redis.call("sadd", "set", element)
                 return {"type": "add_ok"}
             case {"type": "read"}:
-                elements = sorted(int(member) for member in redis.call("smembers", "set"))
+                elements = sorted(
+                    int(member) for member in redis.call("smembers", "set")
+                )
                 return {"type": "read_ok", "value": elements}
         raise ValueError(f"this client does not know the request {request}")
 

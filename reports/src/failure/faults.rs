@@ -118,7 +118,7 @@ pub(super) fn insert_as_steps(
             (
                 at_ns,
                 EventKind::FaultEnded,
-                format!("the {kind} from {} ends", Span::nanos(fault.at_ns)),
+                format!("a fault ends: {kind}, which began at {}", Span::nanos(fault.at_ns)),
             )
         });
         for (at_ns, kind, what) in [beginning].into_iter().chain(end) {

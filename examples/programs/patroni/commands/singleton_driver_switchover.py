@@ -4,6 +4,7 @@
 import json
 import random
 import time
+from http.client import HTTPException
 from urllib.request import urlopen
 
 ATTEMPTS = 5
@@ -15,7 +16,9 @@ def switch_over() -> None:
     members = json.load(urlopen(f"{url}/cluster", timeout=TIMEOUT_SECONDS))["members"]
     leader = next(member["name"] for member in members if member["role"] == "leader")
     request = json.dumps({"leader": leader}).encode()
-    print(urlopen(f"{url}/switchover", request, timeout=TIMEOUT_SECONDS).read().decode())
+    print(
+        urlopen(f"{url}/switchover", request, timeout=TIMEOUT_SECONDS).read().decode()
+    )
 
 
 # Patroni may refuse during faults. That is no failure, so the status is always 0.
@@ -23,6 +26,6 @@ for _ in range(ATTEMPTS):
     try:
         switch_over()
         break
-    except Exception as failure:
+    except (HTTPException, OSError, KeyError, StopIteration, ValueError) as failure:
         print(f"no switchover: {failure!r}", flush=True)
         time.sleep(1)

@@ -6,6 +6,7 @@ import sys
 import time
 
 import etcd3
+import grpc
 
 LEASE_SECONDS = 5
 # The clock of a server may run fast.
@@ -27,7 +28,9 @@ while time.monotonic() < end:
                     lease = None
                     age = time.monotonic() - renewed_at
                     if age < LEASE_SECONDS - MARGIN_SECONDS:
-                        sys.exit(f"a lease of {LEASE_SECONDS} s has ended after {age:.1f} s")
+                        sys.exit(
+                            f"a lease of {LEASE_SECONDS} s has ended after {age:.1f} s"
+                        )
                 renewed_at = asked_at
-        except Exception as failure:
+        except (etcd3.Etcd3Exception, grpc.RpcError, StopIteration) as failure:
             print(type(failure).__name__, flush=True)

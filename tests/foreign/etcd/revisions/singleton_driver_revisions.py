@@ -6,6 +6,7 @@ import sys
 import time
 
 import etcd3
+import grpc
 
 end = time.monotonic() + 25
 highest = 0
@@ -20,5 +21,5 @@ while time.monotonic() < end:
                 highest = revision
                 highest = etcd.delete("key", return_response=True).header.revision
                 etcd.compact(highest)
-        except Exception as failure:
+        except (etcd3.Etcd3Exception, grpc.RpcError) as failure:
             print(type(failure).__name__, flush=True)
