@@ -102,7 +102,11 @@ fn an_example_is_copied_into_a_new_or_an_empty_folder() {
         assert_eq!(exit, Some(0), "{error}");
         assert!(error.contains(&format!("apt-get install {template}-server ")), "{error}");
         assert!(error.contains(&format!("run --programs {programs} --workload ")), "{error}");
-        assert_eq!(read_files(&folder.join(path)), read_files(&examples.join(template)));
+        let mut written = read_files(&folder.join(path));
+        let workflow = written.remove(".github/workflows/fuzz.yml").unwrap();
+        assert!(workflow.contains(&format!("recommends {template}-server ")), "{workflow}");
+        assert!(!workflow.contains("WORKLOAD"), "{workflow}");
+        assert_eq!(written, read_files(&examples.join(template)));
     }
 }
 

@@ -89,7 +89,7 @@ struct Example {
     workload: &'static str,
 }
 
-const SERVERS_WORKFLOW: &str = include_str!("../../template/servers/fuzz.yml");
+const SERVERS_WORKFLOW: &str = include_str!("../../examples/programs/fuzz.yml");
 
 const ETCD: Example = Example {
     files: files_in!("examples/programs/etcd/": "README.md", "programs.json", "client.py", "replacement.json", "operator/singleton_driver_replace"),
