@@ -157,7 +157,12 @@ fn a_replay_names_the_files_that_have_changed() {
     let printed = folder.run("run s.json --programs p.json --out report --reduction 0%", 1).stdout;
     let replay = printed.lines().last().unwrap().strip_prefix("interregnum ").unwrap();
     folder.write("root/usr/share/db/old", "unused");
-    folder.run(replay, 1);
+    assert!(!folder.run(replay, 1).stderr.contains("differ"));
+    folder.write("root/etc/passwd", "root:x:0:0:Root:/:/bin/sh\n");
+    let warning = folder.run(replay, 1).stderr;
+    assert_has(&warning, "this is the same run, but");
+    assert_has(&warning, "/etc/passwd");
+    folder.write("root/etc/passwd", "root:x:0:0::/:/bin/sh\n");
     folder.write("root/etc/db.conf", "other\n");
     folder.write("root/missing", "");
     folder.write("root/srv/added", "");

@@ -1,9 +1,11 @@
-//! Finds out why a replay of real programs is another run than the original.
+//! Finds the files that have changed between a run of real programs and its replay.
 
 use interregnum_core::Fingerprint;
 use interregnum_sim::campaign::recording::{RunInputs, save_program_evidence};
 use interregnum_sim::registry::LoadedScenario;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 /// The record of a finding lies four folders below the folder of its campaign's command.
 const MAX_DEPTH: usize = 5;
@@ -26,7 +28,7 @@ pub(super) fn possible_causes(
                 .to_owned(),
         ];
     };
-    let mut record = path.strip_prefix(".").unwrap_or(&path).display().to_string();
+    let mut record = path.display().to_string();
     if earlier.fingerprint != Some(expected.to_string()) {
         record += ", which is the latest record of another run";
     }
@@ -36,31 +38,66 @@ pub(super) fn possible_causes(
     } else {
         format!("these files differ from those in {record}:")
     }];
-    causes.extend(changed.iter().take(MAX_NAMED_FILES).map(|path| format!("  {path}")));
-    if changed.len() > MAX_NAMED_FILES {
-        causes.push(format!("  and {} more", changed.len() - MAX_NAMED_FILES));
-    }
+    causes.extend(list_of(&changed));
     causes.extend(describe_computer(&present, &earlier));
     causes
 }
 
-/// Only the failures that are explained have records. Another one of the same test has mostly used the same files.
-fn best_record(present: &RunInputs, expected: Fingerprint) -> Option<(PathBuf, RunInputs)> {
+/// Returns the lines of a warning if files have changed although the replay is the same run.
+pub(super) fn harmless_changes(
+    loaded: &LoadedScenario,
+    seed: u64,
+    fingerprint: Fingerprint,
+) -> Vec<String> {
+    let is_own =
+        |(_, record): &(PathBuf, RunInputs)| record.fingerprint == Some(fingerprint.to_string());
+    let own_records = records_of_failures().into_iter().filter(is_own);
+    let Some((path, earlier)) = own_records.max_by_key(|(path, _)| time_of(path)) else {
+        return Vec::new();
+    };
+    let changed = present_inputs(loaded, seed).unwrap_or_default().files_changed_since(&earlier);
+    if changed.is_empty() {
+        return Vec::new();
+    }
+    let warning = format!(
+        "warning: this is the same run, but these files differ from those in {}:",
+        path.display()
+    );
+    [vec![warning], list_of(&changed)].concat()
+}
+
+fn list_of(paths: &BTreeSet<String>) -> Vec<String> {
+    let mut lines =
+        Vec::from_iter(paths.iter().take(MAX_NAMED_FILES).map(|path| format!("  {path}")));
+    if paths.len() > MAX_NAMED_FILES {
+        lines.push(format!("  and {} more", paths.len() - MAX_NAMED_FILES));
+    }
+    lines
+}
+
+fn records_of_failures() -> Vec<(PathBuf, RunInputs)> {
     let mut paths = Vec::new();
     find_records(Path::new("."), 0, &mut paths);
     let mut records = Vec::new();
     for path in paths {
-        let Some(record) = RunInputs::read(&path) else { continue };
-        if record.fingerprint.is_some()
-            && record.nodes.keys().any(|it| present.nodes.contains_key(it))
-        {
-            records.push((path, record));
+        if let Some(record) = RunInputs::read(&path).filter(|it| it.fingerprint.is_some()) {
+            records.push((path.strip_prefix(".").unwrap_or(&path).to_owned(), record));
         }
     }
+    records
+}
+
+/// Only the failures that are explained have records. Another one of the same test has mostly used the same files.
+fn best_record(present: &RunInputs, expected: Fingerprint) -> Option<(PathBuf, RunInputs)> {
+    let mut records = records_of_failures();
+    records.retain(|(_, record)| record.nodes.keys().any(|host| present.nodes.contains_key(host)));
     records.into_iter().max_by_key(|(path, record)| {
-        let time = path.metadata().and_then(|it| it.modified()).ok();
-        (record.fingerprint == Some(expected.to_string()), time)
+        (record.fingerprint == Some(expected.to_string()), time_of(path))
     })
+}
+
+fn time_of(path: &Path) -> Option<SystemTime> {
+    path.metadata().ok()?.modified().ok()
 }
 
 fn present_inputs(loaded: &LoadedScenario, seed: u64) -> Option<RunInputs> {

@@ -232,6 +232,11 @@ fn print_result(
             if args.quiet { "" } else { "\n" }
         ));
     }
+    if system.has_real_programs() && args.fingerprint == Some(outcome.fingerprint) {
+        for line in inputs::harmless_changes(loaded, outcome.seed, outcome.fingerprint) {
+            io.print_note_line(&line);
+        }
+    }
     match args.fingerprint.filter(|expected| *expected != outcome.fingerprint) {
         Some(expected) if !is_unrepeatable(outcome) => {
             let causes = system
