@@ -133,10 +133,21 @@ impl Clients {
             (Kind::Broadcast, true, 8..) if !has_written => Request::Broadcast(value),
             (Kind::Broadcast, ..) => Request::ReadMessages,
             (Kind::LinKv, true, _) if self.turn < FINAL_READS => Request::Read { key },
+            (Kind::LinKv, true, 0..8)
+                if self.has_many_keys_to_read() && !rng.word().is_multiple_of(4) =>
+            {
+                Request::Read { key }
+            }
+            // The faults need something to destroy, also in a run with few updates.
+            (Kind::LinKv, false, 0..8)
+                if self.updated_key.is_none() && self.callers.are_local() =>
+            {
+                self.choose_update(key, 0)
+            }
             (Kind::LinKv, false, _) if let Some(&key) = self.keys_to_read.first() => {
                 Request::Read { key }
             }
-            (Kind::LinKv, _, 0..8) if !self.habits.only_reads(client) => {
+            (Kind::LinKv, ..) if let Some(choice) = self.habits.update(client, choice, rng) => {
                 self.choose_update(key, choice)
             }
             (Kind::LinKv, ..) => Request::Read { key: self.choose_read_key(key, rng) },
@@ -149,6 +160,12 @@ impl Clients {
             (Kind::Lock, ..) if self.unreleased.contains_key(&client) => Request::Release,
             (Kind::Lock, ..) => Request::Acquire { lease_ms: self.load.lease_ms() },
         }
+    }
+
+    /// Returns true while many fresh keys wait for their final reads. Updates in between would only make the run longer.
+    fn has_many_keys_to_read(&self) -> bool {
+        let fewest = self.final_reads.as_ref().map_or(0, FinalReads::fewest_unread_keys);
+        fewest > self.load.keys as usize
     }
 
     fn choose_read_key(&self, drawn_key: u64, rng: &mut SeededRng) -> u64 {
@@ -201,14 +218,13 @@ impl Clients {
         rng: &mut SeededRng,
     ) -> Span {
         let pause = self.load.pause.0;
-        let is_uncertain = !reply.is_result_of(request) && !reply.is_refusal();
         match (request, self.calm_since) {
             (Request::Acquire { .. }, None) if matches!(reply, Reply::AcquireOk { .. }) => {
                 self.hold_time(rng)
             }
             // A server that is down fails requests at once, and many uncertain writes make a run inconclusive.
             (Request::Write { .. } | Request::Cas { .. }, _)
-                if is_uncertain && self.callers.are_local() =>
+                if is_uncertain(request, reply) && self.callers.are_local() =>
             {
                 self.load.timeout.0
             }
@@ -248,6 +264,10 @@ impl Clients {
             _ => lease + random_pause(self.load.pause.0.times(5), rng),
         }
     }
+}
+
+fn is_uncertain(request: Request, reply: &Reply) -> bool {
+    !reply.is_result_of(request) && !reply.is_refusal()
 }
 
 fn random_pause(mean: Span, rng: &mut SeededRng) -> Span {
@@ -320,6 +340,8 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
         self.follow_outages(client, reply.is_result_of(request));
         if reply.is_update() {
             self.updated_key = request.key();
+        } else if !request.is_read() && is_uncertain(request, reply) {
+            self.habits.count_uncertain_update();
         }
         let acquisition = self.unreleased.get(&client).copied();
         match (request, reply) {

@@ -60,6 +60,11 @@ impl FinalReads {
         }
     }
 
+    /// Returns the number of keys that are left for the node that has returned the most.
+    pub(crate) fn fewest_unread_keys(&self) -> usize {
+        self.unread.values().map(|unread| unread.keys.len()).min().unwrap_or(0)
+    }
+
     /// Chooses the server and the key of a read that `node` is about to get. Other requests stay as they are.
     pub(crate) fn direct(
         &mut self,

@@ -4,6 +4,7 @@ mod breakpoints;
 mod call;
 mod clocks;
 mod computer;
+mod deadlocks;
 mod dispatch;
 pub(crate) mod files;
 mod io;
@@ -108,6 +109,8 @@ pub(crate) enum Output {
         program: String,
         signal: c_int,
     },
+    /// Threads wait for each other's mutexes. Each text names a thread and its function.
+    Deadlock(Vec<String>),
     /// The first process has failed, or the last one has ended.
     Ended(Ending),
     /// The first process of a job has ended.

@@ -3,8 +3,11 @@
 //! A *place* is a point in the code, or one side of a system call. The fault's seed chooses some places. A thread that reaches
 //! one rests there, and the place is then closed for a while. So rare places get as many rests as hot ones.
 //!
-//! A race needs other threads that work, and requests that get through. So about one thread of a node rests at a
-//! time. A place that is reached before the next rest is due only closes.
+//! A race needs other threads that work, and requests that get through. So few threads of a node rest at a time. A hot place
+//! that is reached before the next rest is due only closes.
+//!
+//! If locks protect all shared data, rests just before those locks can give every order of the threads. These places are a small
+//! share of all, so half of the faults choose only among them.
 
 use super::tasks::{Pid, Tid};
 use super::time::Alarm;
@@ -19,9 +22,12 @@ use syscalls::Sysno;
 
 /// The seed chooses one of these as the longest rest, in milliseconds. A race needs a rest that lasts until the next request.
 /// An expired lease needs seconds.
-const LONGEST_RESTS: [u64; 10] = [16, 64, 64, 128, 128, 512, 1_500, 1_500, 1_500, 4_000];
+const LONGEST_RESTS: [u64; 10] = [16, 64, 64, 128, 128, 256, 1_000, 2_000, 2_000, 4_000];
 /// The seed chooses one in so many places.
 const PLACES_PER_CHOICE: [u64; 5] = [1, 2, 4, 4, 8];
+const LOCKS_PER_CHOICE: [u64; 4] = [1, 2, 2, 4];
+/// A place is rare if it has stayed open for this time, and for the longest rest.
+const MIN_RARE_TIME: Span = Span::millis(300);
 /// Places in runtimes and at waits are chosen so much less often.
 const RUNTIME_RARITY: u64 = 16;
 /// About the most breakpoints of a process. Each takes some microseconds of real time to set.
@@ -36,10 +42,12 @@ const STACK_ALIGNMENT: u64 = 2_048;
 /// The state of the present fault.
 pub(super) struct Rests {
     seed: u64,
+    began_at: LocalTime,
     ends_at: LocalTime,
     /// A small program may have none of the chosen places. From this time on, any call is then a place.
     middle: LocalTime,
     longest: Span,
+    is_only_before_locks: bool,
     places_per_choice: u64,
     rng: SeededRng,
     next_rest_at: LocalTime,
@@ -60,15 +68,21 @@ pub(super) enum CallSide {
 }
 
 impl Rests {
-    fn new(seed: u64, seed_of_life: u64, middle: LocalTime) -> Self {
+    fn new(fault: ThreadRests, seed_of_life: u64, now: LocalTime) -> Self {
+        let seed = fault.seed;
         // All nodes and lives have the same places.
         let mut common = SeededRng::new(seed, RandomSource::Plan);
+        let is_only_before_locks = common.word().is_multiple_of(2);
+        let counts: &[u64] =
+            if is_only_before_locks { &LOCKS_PER_CHOICE } else { &PLACES_PER_CHOICE };
         Self {
             seed,
-            ends_at: LocalTime(0),
-            middle,
+            began_at: now,
+            ends_at: now.after(fault.time_left),
+            middle: now.after(fault.time_left.mul_div_floor(1, 2)),
+            is_only_before_locks,
             longest: Span::millis(common.choose(&LONGEST_RESTS).copied().unwrap_or(1)),
-            places_per_choice: common.choose(&PLACES_PER_CHOICE).copied().unwrap_or(1),
+            places_per_choice: common.choose(counts).copied().unwrap_or(1),
             rng: SeededRng::new(seed ^ seed_of_life, RandomSource::Workload),
             next_rest_at: LocalTime(0),
             opening_times: BTreeMap::new(),
@@ -85,7 +99,8 @@ impl Rests {
 
     /// Returns the end of a rest at a chosen place, unless that is closed.
     fn draw(&mut self, place: u64, now: LocalTime) -> Option<LocalTime> {
-        if now >= self.ends_at || self.opening_times.get(&place).is_some_and(|at| now < *at) {
+        let opened_at = self.opening_times.get(&place).copied().unwrap_or(self.began_at);
+        if now >= self.ends_at || now < opened_at {
             return None;
         }
         // About two places open during a rest, however many there are.
@@ -93,7 +108,10 @@ impl Rests {
         let mean_closed = opening_gap.times(self.opening_times.len() as u64 + 1);
         let closed = self.rng.between(Span::ZERO, mean_closed.times(2));
         self.opening_times.insert(place, now.after(closed));
-        if now < self.next_rest_at {
+        // A rare place, such as one in an election, may not be reached again.
+        let is_rare = now.since(opened_at) >= self.longest.max(MIN_RARE_TIME);
+        let is_extra = is_rare && self.rng.word().is_multiple_of(2);
+        if now < self.next_rest_at && !is_extra {
             return None;
         }
         let is_any_length = self.rng.word().is_multiple_of(8);
@@ -127,9 +145,7 @@ impl Kernel {
         let now = self.now();
         self.rests.take_if(|rests| fault.is_none_or(|fault| fault.seed != rests.seed));
         if let Some(fault) = fault {
-            let middle = now.after(fault.time_left.mul_div_floor(1, 2));
-            let rests =
-                self.rests.get_or_insert_with(|| Rests::new(fault.seed, self.launch.seed, middle));
+            let rests = self.rests.get_or_insert_with(|| Rests::new(fault, self.launch.seed, now));
             rests.ends_at = now.after(fault.time_left);
         }
     }
@@ -151,8 +167,11 @@ impl Kernel {
         if self.threads.len() == 1 || (process.threads.len() == 1 && !has_loaded) {
             return Vec::new();
         }
-        let points = points_in(&self.mappings(id));
+        let mut points = points_in(&self.mappings(id));
         let Some(rests) = &mut self.rests else { return Vec::new() };
+        if rests.is_only_before_locks {
+            points.retain(|point| point.is_before_lock && !point.is_in_runtime);
+        }
         let own_count = points.iter().filter(|point| !point.is_in_runtime).count() as u64;
         let thinning = 1 + own_count / (MAX_BREAKPOINTS * rests.places_per_choice);
         let mut sites = BTreeMap::new();
@@ -208,7 +227,8 @@ impl Kernel {
                 | tgkill
         );
         // Calls are more than points, and most gaps with a call also have a point.
-        let is_chosen = rests.chooses(place, if is_of_runtime { 2 * RUNTIME_RARITY } else { 2 });
+        let rarity = if is_of_runtime { 2 * RUNTIME_RARITY } else { 2 };
+        let is_chosen = !rests.is_only_before_locks && rests.chooses(place, rarity);
         let lacks_places = rests.opening_times.is_empty() && self.now() >= rests.middle;
         if !is_chosen && !lacks_places {
             return None;

@@ -310,6 +310,7 @@ impl Kernel {
         if thread.is_runnable {
             self.end_wait(id);
         }
+        self.report_if_deadlocked(id);
         Ok(())
     }
 

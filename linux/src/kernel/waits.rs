@@ -2,6 +2,7 @@
 
 use super::Kernel;
 use super::call::{Call, Channel};
+use super::deadlocks::{OWNER_OFFSET, is_in_mutex_of_c};
 use super::io::{Object, ObjectId};
 use super::tasks::{Thread, Tid};
 use crate::frames::{Frame, awaited_in, frames_of_user};
@@ -9,9 +10,6 @@ use crate::tracer::Binaries;
 use interregnum_core::{Awaited, WaitingTask};
 use litemap::LiteMap;
 use syscalls::Sysno;
-
-/// The place of the owner's number in a mutex of glibc.
-const OWNER_OFFSET: usize = 8;
 
 impl Kernel {
     pub(crate) fn waiting_threads(&self) -> Vec<WaitingTask> {
@@ -42,9 +40,10 @@ impl Kernel {
         let thread = self.thread(id);
         let stack = Binaries::new(self.mappings(thread.process)).stack_of(&thread.tracee);
         let innermost = stack.iter().map(|frame| &frame.function).find(|name| !name.is_empty());
-        match frames_of_user(&stack).first().or(innermost) {
-            Some(function) => format!("{}, in `{}`", name_of(thread), function.trim_matches('`')),
-            None => format!("{}, in code without symbols", name_of(thread)),
+        match (frames_of_user(&stack).first(), innermost) {
+            (Some(frame), _) => format!("{}, in {frame}", name_of(thread)),
+            (None, Some(function)) => format!("{}, in `{function}`", name_of(thread)),
+            (None, None) => format!("{}, in code without symbols", name_of(thread)),
         }
     }
 
@@ -73,7 +72,7 @@ impl Kernel {
             Some(other) => return other,
             None => return Awaited::Work("a futex".to_owned()),
         };
-        if stack.iter().any(|frame| frame.function.contains("pthread_mutex_lock"))
+        if is_in_mutex_of_c(stack)
             && let Ok(owner) = call.memory.read(address + OWNER_OFFSET)
             && let Some(holder) = self.threads.get(&Tid(owner))
         {

@@ -540,6 +540,13 @@ impl Process {
                     may_be_intended || self.version.program.may_finish || self.may_stop();
                 report(Action::LostChild { what, is_allowed }, cx);
             }
+            Output::Deadlock(threads) => {
+                let threads = threads.join("; ");
+                let what = format!(
+                    "has a deadlock, because these threads wait for each other's mutexes: {threads}"
+                );
+                self.fail(what, cx);
+            }
             Output::DiskFailed { path, error, is_sync } => {
                 let code = if error == DiskError::Full { "ENOSPC" } else { "EIO" };
                 let call = if is_sync { "the sync of" } else { "a call on" };

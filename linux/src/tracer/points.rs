@@ -39,6 +39,8 @@ pub(crate) struct Point {
     pub(crate) site: Site,
     /// True in the C library and in the runtime of Go, where a bug is unlikely.
     pub(crate) is_in_runtime: bool,
+    /// True if the next instruction may take a lock or use a channel.
+    pub(crate) is_before_lock: bool,
 }
 
 #[derive(Default)]
@@ -52,7 +54,9 @@ struct Points {
 enum Synchronisation {
     Acquires,
     Releases,
-    Unknown,
+    /// It may take a lock, and may also release it again.
+    MayAcquire,
+    Other,
 }
 
 impl Synchronisation {
@@ -65,9 +69,15 @@ impl Synchronisation {
             Self::Releases
         } else if name.ends_with("lock") {
             Self::Acquires
+        } else if name.starts_with("pthread_cond_") {
+            Self::Other
         } else {
-            Self::Unknown
+            Self::MayAcquire
         })
+    }
+
+    const fn may_acquire(self) -> bool {
+        matches!(self, Self::Acquires | Self::MayAcquire)
     }
 }
 
@@ -129,7 +139,9 @@ fn find_points(file: &Elf<'_>) -> Points {
             }
             for address in addresses {
                 if let Some(code) = finder.bytes_at(address, 8).and_then(<[u8]>::first_chunk) {
-                    all.push(Point { site: Site { address, code: *code }, is_in_runtime });
+                    let site = Site { address, code: *code };
+                    let is_before_lock = kind.may_acquire() && address == instruction.ip();
+                    all.push(Point { site, is_in_runtime, is_before_lock });
                 }
             }
         }
@@ -193,7 +205,10 @@ impl<'f> Finder<'_, 'f> {
                     self.targets.insert(entry, kind);
                 }
                 if is_small && !function.name.starts_with("runtime") {
-                    self.targets.entry(start).or_insert(Synchronisation::Unknown);
+                    let known = self.targets.entry(start).or_insert(Synchronisation::Other);
+                    if *known == Synchronisation::Other && kind.may_acquire() {
+                        *known = Synchronisation::MayAcquire;
+                    }
                 }
             }
             if instruction.mnemonic() != Mnemonic::Endbr64 {
@@ -210,8 +225,10 @@ impl<'f> Finder<'_, 'f> {
             }
             Mnemonic::Call => self.targets.get(&instruction.near_branch_target()).copied(),
             Mnemonic::Cmpxchg if instruction.has_lock_prefix() => Some(Synchronisation::Acquires),
-            Mnemonic::Xchg if has_memory => Some(Synchronisation::Unknown),
-            _ => instruction.has_lock_prefix().then_some(Synchronisation::Unknown),
+            // Go takes a read lock in this way.
+            Mnemonic::Xadd if instruction.has_lock_prefix() => Some(Synchronisation::MayAcquire),
+            Mnemonic::Xchg if has_memory => Some(Synchronisation::Other),
+            _ => instruction.has_lock_prefix().then_some(Synchronisation::Other),
         }
     }
 }

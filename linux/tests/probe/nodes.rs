@@ -24,6 +24,7 @@ pub(crate) const PROBES: &[&[crate::Probe]] = &[&[
     ("node_serves_register", serve_register),
     ("node_elects", elect),
     ("node_deadlocks", deadlock),
+    ("node_takes_two_mutexes", take_two_mutexes),
 ]];
 
 fn arguments() -> Vec<String> {
@@ -244,5 +245,29 @@ fn deadlock() {
 fn flush() {
     let _journal = JOURNAL.lock();
     println!("flushing");
+    unsafe { libc::pthread_mutex_lock(&raw mut INDEX) };
+}
+
+static mut CACHE: libc::pthread_mutex_t = libc::PTHREAD_MUTEX_INITIALIZER;
+
+/// Two threads take two mutexes of C in different orders. With the argument `timed`, the first thread gives up its wait.
+fn take_two_mutexes() {
+    unsafe { libc::pthread_mutex_lock(&raw mut INDEX) };
+    let evictor = thread::Builder::new().name("evictor".to_owned()).spawn(evict).unwrap();
+    sleep(10);
+    if std::env::args().any(|argument| argument == "timed") {
+        let end =
+            libc::timespec { tv_sec: unsafe { libc::time(std::ptr::null_mut()) } + 2, tv_nsec: 0 };
+        assert_eq!(unsafe { libc::pthread_mutex_timedlock(&raw mut CACHE, &end) }, libc::ETIMEDOUT);
+    } else {
+        unsafe { libc::pthread_mutex_lock(&raw mut CACHE) };
+    }
+    unsafe { libc::pthread_mutex_unlock(&raw mut INDEX) };
+    evictor.join().unwrap();
+}
+
+#[inline(never)]
+fn evict() {
+    unsafe { libc::pthread_mutex_lock(&raw mut CACHE) };
     unsafe { libc::pthread_mutex_lock(&raw mut INDEX) };
 }

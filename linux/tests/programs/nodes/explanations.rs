@@ -61,6 +61,20 @@ fn a_deadlock_names_each_thread_its_function_and_the_holder() {
 }
 
 #[test]
+fn a_cycle_of_mutexes_fails_the_run_unless_a_wait_has_a_timeout() {
+    let test = |variant| {
+        let program = probe("node_takes_two_mutexes").arg(variant).may_finish();
+        let test = Process::nodes(1, program).random_faults([]);
+        test.eventually("it ends", Span::secs(5), |cluster| cluster.all(Process::has_finished))
+    };
+    failure(
+        test("endless"),
+        &["has a deadlock", "the thread `evictor`, in `probes::nodes::evict`"],
+    );
+    test("timed").assert_holds(0..2);
+}
+
+#[test]
 fn the_number_of_threads_does_not_change_a_reduction_and_it_never_grows() {
     let script = "echo >> lives; if [ $(wc -l < lives) = 3 ]; then echo third; fi; sleep 100";
     let mut scenario = None;

@@ -172,7 +172,7 @@ impl RandomFaults {
         if !cluster.kinds.is_empty() && rng.chance(Ratio::ppm(THIRD_PPM)) {
             return;
         }
-        if cluster.program_nodes.len() > 1 && rng.chance(Ratio::ppm(THIRD_PPM)) {
+        if cluster.program_nodes.len() > 1 && rng.chance(Ratio::ppm(450_000)) {
             self.faults.retain(|_| rng.chance(Ratio::ppm(100_000)));
             self.options.push(("faults beside rests".to_owned(), "only a tenth".to_owned()));
         }
@@ -197,6 +197,9 @@ impl RandomFaults {
             return;
         }
         let delay = rng.between(length.mul_div_floor(1, 20), length.mul_div_floor(1, 8));
+        // The first election may need several rounds.
+        let elections = cluster.failover_time.map_or(Span::ZERO, |time| time.times(3));
+        let delay = delay.max(elections.min(length.mul_div_floor(1, 8)));
         self.faults.retain_mut(|fault| {
             // These faults may aim at a first start.
             if fault.at.0 > Span::ZERO || fault.when.is_none() {

@@ -5,11 +5,11 @@
 
 use super::files::failing_disk;
 use super::kinds::{SYNCED, UNSYNCED};
-use super::script::{Script, only, when, when_at};
-use crate::scenario::{ChaosKind, Fault, SeamSide, SeamTrigger, Target};
-use interregnum_core::Span;
+use super::script::{Script, of_class, one_way, only, when, when_at};
+use crate::scenario::{ChaosKind, Fault, NamedKind, SeamSide, SeamTrigger, Target};
+use interregnum_core::{NodeId, Span};
 
-fn holder_of(role: &str) -> Target {
+pub(super) fn holder_of(role: &str) -> Target {
     Target::Any { word: role.to_owned(), other_than: None }
 }
 
@@ -18,34 +18,48 @@ fn cut(nodes: Target, peers: Target) -> Fault {
     only(Fault::loss(nodes, 100), None, Some(peers))
 }
 
+/// Returns a fault that separates a server from its peers. If the fault holds the packets back, messages of an old term arrive
+/// at its end. The server is then also back at once, whereas TCP waits long before it repeats a lost packet.
+fn cut_from_peers(script: &mut Script<'_>, server: Target) -> Fault {
+    if script.cluster.allows(ChaosKind::Clog) && script.percent(50) {
+        return only(Fault::clog(server), None, Some(script.programs()));
+    }
+    cut(server, script.programs())
+}
+
+fn clients(script: &Script<'_>) -> Vec<u8> {
+    let servers = script.cluster.program_nodes;
+    (0..script.cluster.member_count).filter(|node| !servers.contains(NodeId(*node))).collect()
+}
+
 /// A leader loses its peers, but not its clients. The first client often only reads, so it has no reason to leave that leader,
 /// while the others write to the next one.
 pub(super) fn stale_leader(script: &mut Script<'_>) {
     let Some(role) = script.rng.choose(&script.cluster.roles) else { return };
     let leader = holder_of(role);
-    let away = script.election() + script.long();
+    let away = script.return_of_clients() + script.long();
     if script.cluster.allows(ChaosKind::HungDisk) && script.percent(40) {
         // The leader cannot store its successor's term, so its timers for leases go on.
         let hang = away + script.election();
         script.add(Fault::hung_disk(leader), hang);
         return script.wait(hang);
     }
-    let servers = script.cluster.program_nodes;
-    let client =
-        (0..script.cluster.member_count).find(|node| servers.iter().all(|it| it.0 != *node));
-    match client {
+    match clients(script).first().copied() {
         Some(client) if script.percent(50) => {
             let side = Target::Together(vec![leader.clone(), client.into()]);
             script.add(Fault::isolate(side), away);
         }
-        _ => script.add(cut(leader.clone(), script.programs()), away),
+        _ => {
+            let fault = cut_from_peers(script, leader.clone());
+            script.add(fault, away);
+        }
     }
     if script.percent(25) {
         script.add(Fault::pause(leader.clone()), away.mul_div_floor(2, 3));
     }
     // The last answers of the peers arrive meanwhile.
     script.wait(script.cluster.round_trip.times(2));
-    if script.percent(60) {
+    if script.percent(85) {
         // A lease on the wall clock then lasts longer.
         script.add(Fault::clock_step_back(leader, away.times(4)), away);
     }
@@ -91,17 +105,46 @@ pub(super) fn short_terms(script: &mut Script<'_>) {
 pub(super) fn leaders_in_turn(script: &mut Script<'_>) {
     let Some(role) = script.rng.choose(&script.cluster.roles) else { return };
     let round_trip = script.cluster.round_trip;
+    let waits_for_clients = script.percent(40);
     for _ in 0..=script.up_to(3) {
-        let is_cut = script.percent(60);
-        let fault = if is_cut {
-            cut(holder_of(role), script.programs())
+        let fault = depose(script, holder_of(role));
+        let length = if waits_for_clients {
+            script.return_of_clients()
         } else {
-            script.stop(holder_of(role))
+            script.election().min(script.election())
         };
-        let length = script.election().min(script.election());
         script.add(fault, length + round_trip);
         script.wait(length);
     }
+}
+
+/// A leader collects entries that it cannot replicate. The others commit fewer entries than that, and then one of them stops. So
+/// the old leader is needed for the next majority, with the longest log.
+pub(super) fn diverged_logs(script: &mut Script<'_>) {
+    let Some(role) = script.rng.choose(&script.cluster.roles) else { return };
+    let election = script.election().min(script.election());
+    // Requests that the peers forward still arrive.
+    let mute = election.mul_div_floor(1, 4);
+    script.add(one_way(holder_of(role), script.programs()), mute + script.cluster.round_trip);
+    script.wait(mute);
+    let within = script.return_of_clients();
+    let fault = cut_from_peers(script, holder_of(role));
+    script.add(fault, election + within);
+    // The clients then reach the new leader at once, and not only after their timeouts.
+    let clients = Some(Target::Nodes(clients(script)));
+    let resets = of_class(Fault::loss(holder_of(role), 100), NamedKind::TcpReset.class(), clients);
+    script.add(resets, election + within);
+    script.wait(election);
+    let stop = script.stop(script.programs());
+    let nth = 2 + script.up_to(4);
+    let down = within + script.return_of_clients();
+    script.add(when(stop, UNSYNCED, nth, within), down);
+    script.wait(within);
+    if script.percent(70) {
+        // Otherwise the others already stand for election when the old leader returns, and it hardly ever wins.
+        script.add_brief(Fault::crash(script.programs()));
+    }
+    script.wait(down - within);
 }
 
 /// A bare majority commits while one of its disks is slow or fails. That node loses power, and then forms a majority with those
@@ -134,7 +177,7 @@ pub(super) fn lost_acknowledgements(script: &mut Script<'_>) {
 }
 
 fn depose(script: &mut Script<'_>, leader: Target) -> Fault {
-    if script.percent(50) { script.stop(leader) } else { cut(leader, script.programs()) }
+    if script.percent(50) { script.stop(leader) } else { cut_from_peers(script, leader) }
 }
 
 /// All servers restart, and the others must elect a leader without one of them.

@@ -57,12 +57,13 @@ const OUTPUT_EPISODES: [Episode; 5] = [
     ("wrong clocks", 1, ChaosKind::ClockStep, outputs::wrong_clocks),
 ];
 /// These are for three or more real servers. All but the first two need a role.
-const ELECTION_EPISODES: [Episode; 5] = [
+const ELECTION_EPISODES: [Episode; 6] = [
     ("lost acknowledgements", 14, ChaosKind::PowerLoss, elections::lost_acknowledgements),
     ("rival candidates", 6, ChaosKind::Crash, elections::rival_candidates),
     ("stale leaders", 14, ChaosKind::Partition, elections::stale_leader),
     ("short terms", 18, ChaosKind::Crash, elections::short_terms),
     ("leaders in turn", 10, ChaosKind::Partition, elections::leaders_in_turn),
+    ("diverged logs", 12, ChaosKind::Partition, elections::diverged_logs),
 ];
 const STALLED_WRITERS: Episode =
     ("stalled writers", 24, ChaosKind::Pause, services::stalled_writer);

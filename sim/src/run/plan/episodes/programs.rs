@@ -2,11 +2,12 @@
 //!
 //! Most real servers have timeouts of about a second, whatever the network. They also need seconds of real time for each start.
 
+use super::elections::holder_of;
 use super::script::Script;
 use crate::cluster::rng::SeededRng;
 use crate::run::plan::FaultList;
 use crate::run::plan::cluster_info::ClusterInfo;
-use crate::scenario::{Fault, NamedKind, Target};
+use crate::scenario::{Fault, NamedKind};
 use interregnum_core::Span;
 
 /// The shortest mean time between two independent faults of one kind, and their shortest mean length.
@@ -29,9 +30,7 @@ pub(super) fn add_sigterms(script: &mut Script<'_>) {
     while script.now < script.cluster.chaos_length {
         let Some(node) = script.rng.choose(&nodes) else { return };
         let target = match role {
-            Some(role) if script.percent(30) => {
-                Target::Any { word: (*role).to_owned(), other_than: None }
-            }
+            Some(role) if script.percent(30) => holder_of(role),
             _ => node.0.into(),
         };
         let length = script.any_time();
@@ -48,7 +47,12 @@ pub(in crate::run::plan) fn random_rests(cluster: &ClusterInfo<'_>, rng: SeededR
     let skipped = script.up_to(8);
     for quarter in 1..=4 {
         if quarter != skipped {
-            script.add(NamedKind::ThreadRests.on(script.programs(), 100), longest);
+            // Long rests on all servers stop the cluster. If only the leader has them, the others can depose it meanwhile.
+            let target = match cluster.roles.first() {
+                Some(role) if script.percent(30) => holder_of(role),
+                _ => script.programs(),
+            };
+            script.add(NamedKind::ThreadRests.on(target, 100), longest);
         }
         script.wait(longest);
     }

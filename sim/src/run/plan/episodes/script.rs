@@ -9,6 +9,9 @@ use crate::scenario::{
 };
 use interregnum_core::Span;
 
+/// The guide to servers recommends this timeout for client programs.
+const USUAL_CLIENT_TIMEOUT: Span = Span::secs(1);
+
 /// A side of a seam.
 pub(super) type Moment = (SeamSide, &'static str);
 
@@ -54,12 +57,19 @@ impl Script<'_> {
         self.rng.log_uniform(self.longest.mul_div_floor(1, 8), self.longest)
     }
 
-    /// Returns a time that is mostly enough for a failover and a few requests. Without a measured failover, it is a long time.
+    /// Returns a time that is mostly enough for a failover. Without a measured failover, it is a long time.
     pub(super) fn election(&mut self) -> Span {
         match self.cluster.failover_time {
             Some(time) => self.rng.between(time.mul_div_floor(9, 8), time.mul_div_floor(5, 2)),
             None => self.long(),
         }
+    }
+
+    /// Returns a time after which a new leader has mostly served some requests, if the old one has fallen silent. Even after a fast
+    /// election, the clients first wait for their own timeout.
+    pub(super) fn return_of_clients(&mut self) -> Span {
+        let after_timeout = self.rng.between(Span::millis(100), Span::millis(600));
+        self.election().max(USUAL_CLIENT_TIMEOUT + after_timeout)
     }
 
     pub(super) fn any_time(&mut self) -> Span {
