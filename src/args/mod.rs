@@ -66,10 +66,21 @@ const EXAMPLES: [&str; 10] = [
     "new my-protocol",
 ];
 
+const SERVER_EXAMPLES: [&str; 3] = [
+    "new . --template etcd",
+    "run --programs programs.json --workload lin-kv --seeds 0..10",
+    "fuzz --programs programs.json --workload lin-kv --further-faults all --for 1h",
+];
+
 /// Returns the examples at the end of the help text, with `command` as the name of the program.
 fn examples(command: &str) -> String {
-    let lines = EXAMPLES.map(|example| format!("\n  {command} {example}"));
-    format!("Examples:{}", lines.concat())
+    let line = |example| format!("\n  {command} {example}");
+    let mut text = format!("Examples:{}", EXAMPLES.map(line).concat());
+    if cfg!(feature = "programs") {
+        text += "\n\nTo test an unchanged Linux server, begin with a template in an empty folder:";
+        text += &SERVER_EXAMPLES.map(line).concat();
+    }
+    text
 }
 
 /// Test consensus, leases and failover in a deterministic simulation.
@@ -361,7 +372,7 @@ pub(crate) struct ReplayArgs {
     /// Print only events that involve this node: 1 or n1. May be given several times.
     #[arg(long = "node", value_name = "N", value_parser = parse_node)]
     pub(crate) nodes: Vec<u8>,
-    /// Print only lines that contain this text.
+    /// Print only lines that have this text within one of their columns.
     #[arg(long, value_name = "TEXT")]
     pub(crate) grep: Option<String>,
     /// Print the state of a process each time it changes.

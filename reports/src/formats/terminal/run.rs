@@ -113,6 +113,9 @@ fn heading_lines(style: TerminalStyle, summary: &ScenarioSummary, with_service: 
     text
 }
 
+/// A system with slow answers does not list such a wait as an outage, but a reader sees it in the timeline.
+const NOTABLE_WAIT_NS: u64 = 500_000_000;
+
 /// Describes when clients of the only run were not served, whatever the reason. All properties can hold while no client
 /// is served.
 fn describe_service(summary: &ScenarioSummary) -> Option<String> {
@@ -127,6 +130,13 @@ fn describe_service(summary: &ScenarioSummary) -> Option<String> {
         let after_start_up =
             start_up.map(|start| format!(" after {}", format_millis(start.until_ns())));
         let after_start_up = after_start_up.unwrap_or_default();
+        let wait = outcome.latency.unserved_ns;
+        if is_served && wait >= NOTABLE_WAIT_NS {
+            let wait = format_millis(wait);
+            return Some(format!(
+                "clients were served{after_start_up}; the longest time without an answer was {wait}"
+            ));
+        }
         return is_served.then(|| format!("clients were served without an outage{after_start_up}"));
     };
     let period =

@@ -49,8 +49,7 @@ pub fn table(style: TerminalStyle, header: &[&str], rows: &[Vec<String>]) -> Str
                 width.saturating_add(2),
             )));
             if index == 0 {
-                // The first column names the subject of the row, so it is never wrapped.
-                column.set_constraint(ColumnConstraint::ContentWidth);
+                column.set_constraint(width_of_subjects(rows, style.width));
             }
         }
     }
@@ -77,6 +76,18 @@ pub(super) fn section(style: TerminalStyle, section: &Section) -> String {
     [table, notes].into_iter().filter(|part| !part.is_empty()).map(|part| part + "\n").collect()
 }
 
+/// The first column names the subject of each row. It is wrapped only if a sentence would leave no room for the other columns,
+/// and never within a word.
+fn width_of_subjects(rows: &[Vec<String>], table_width: u16) -> ColumnConstraint {
+    let subjects = rows.iter().filter_map(|row| row.first()).map(String::as_str);
+    let widest = subjects.clone().map(visible_length).max().unwrap_or(0);
+    if widest <= usize::from(table_width) * 2 / 5 {
+        return ColumnConstraint::ContentWidth;
+    }
+    let width = longest_word(subjects).max(table_width / 4);
+    ColumnConstraint::LowerBoundary(Width::Fixed(width.saturating_add(3)))
+}
+
 fn longest_word<'a>(texts: impl Iterator<Item = &'a str>) -> u16 {
     let lengths = texts.flat_map(str::split_whitespace).map(visible_length);
     u16::try_from(lengths.max().unwrap_or(0)).unwrap_or(u16::MAX)
@@ -98,6 +109,13 @@ mod tests {
         let rows = [vec!["a".repeat(95), "an assertion".to_owned(), "not exercised".to_owned()]];
         let text = table(TerminalStyle::PLAIN, &["Invariant", "Name", "Verdict"], &rows);
         assert!(text.contains("assertion") && text.contains("exercised"), "{text}");
+    }
+
+    #[test]
+    fn a_sentence_as_the_subject_leaves_room_for_other_columns() {
+        let rows = [vec!["word ".repeat(19), "must be true in some run".to_owned()]];
+        let text = table(TerminalStyle::PLAIN, &["Liveness", "Name"], &rows);
+        assert!(text.contains("must be true in some run"), "{text}");
     }
 
     #[test]
