@@ -1,4 +1,6 @@
 //! The rules by which a power failure may undo changes.
+//!
+//! Where a rule names file systems, its state was seen in a copy of their disk, taken while it was mounted.
 
 use std::fmt;
 

@@ -14,6 +14,7 @@ mod protocol_names;
 mod scenarios;
 mod shared_build;
 mod source;
+mod system_calls;
 mod tree;
 
 /// Fails if there are problems, with the rule that they violate.

@@ -1,6 +1,7 @@
 //! The table of system calls. It says for each call whether it is simulated, passed on to Linux, ignored or refused.
 //!
 //! The seccomp filter and the dispatch both come from this table. So to support another call, write its handler and add a row.
+//! A test in `tests/tidy` generates `docs/system-calls.md` from the rows, and from the notes of partly supported calls.
 
 use super::call::Handler;
 use super::{clocks, computer, files, io, semaphores, shared_memory, tasks};
@@ -80,6 +81,7 @@ pub(super) fn treatment(number: Sysno) -> Treatment {
         wait4 => Partial(tasks::endings::wait4),
         // The child's use of resources is zero, and `P_PIDFD` fails with `EINVAL`.
         waitid => Partial(tasks::endings::waitid),
+        // Only the registers `fs` and `gs` can be read and set. Other requests fail with `EINVAL`.
         arch_prctl => PassedOnIf(IS_FOR_SEGMENT_REGISTER, &Refused(EINVAL)),
         // Only the name of a thread, the signal at the parent's end and the adoption of orphans have an effect.
         prctl => Partial(tasks::identity::prctl),
