@@ -22,38 +22,19 @@ const PATENTS: &str = "docs/patents.md";
 /// The document that gives a first command for each system.
 const BUILT_IN_SYSTEMS: &str = "docs/built-in-systems.md";
 
-const DOCUMENTS: [&str; 30] = [
-    "README.md",
-    "ARCHITECTURE.md",
-    "CONTRIBUTING.md",
-    "SECURITY.md",
-    "docs/alternatives.md",
-    "docs/build-profile.md",
-    BUILT_IN_SYSTEMS,
-    "docs/compatibility.md",
-    "docs/running.md",
-    "docs/checking-the-checks.md",
-    COMPARISONS,
-    "docs/defects.md",
-    "docs/exhaustive-search.md",
-    "docs/fuzzing.md",
-    "docs/glossary.md",
-    "docs/live.md",
-    PATENTS,
-    "docs/programs.md",
-    "docs/regent.md",
-    "docs/reports.md",
-    "docs/scenarios.md",
-    "docs/servers.md",
-    "docs/service-failures.md",
-    "docs/speed.md",
-    "docs/storage.md",
-    "docs/stores.md",
-    "docs/systems.md",
-    "docs/tokio.md",
-    "docs/wasi.md",
-    "docs/your-own-protocol.md",
-];
+/// Returns the paths of the main pages at the root, and of all pages in `docs`.
+fn documents() -> Vec<String> {
+    let at_root = ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "SECURITY.md"];
+    let mut paths = Vec::from(at_root.map(str::to_owned));
+    for entry in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs")).unwrap() {
+        let name = entry.unwrap().file_name().into_string().unwrap();
+        if name.ends_with(".md") {
+            paths.push(format!("docs/{name}"));
+        }
+    }
+    paths.sort();
+    paths
+}
 
 /// Runs the built-in command with a fixed version. Returns the exit code and all output.
 fn interregnum(words: &[String]) -> (Exit, String) {
@@ -81,9 +62,30 @@ fn read(path: &str) -> String {
 
 #[test]
 fn the_output_in_the_documents_is_current() {
-    let checked = DOCUMENTS.iter().filter(|path| !["CONTRIBUTING.md", COMPARISONS].contains(path));
-    for path in checked {
-        check_output(path);
+    for path in documents() {
+        if path != "CONTRIBUTING.md" && path != COMPARISONS {
+            check_output(&path);
+        }
+    }
+}
+
+#[test]
+fn the_readme_links_to_each_page() {
+    let readme = read("README.md");
+    for path in documents().iter().filter(|path| path.starts_with("docs/")) {
+        assert!(readme.contains(&format!("]({path}")), "{path}");
+    }
+}
+
+#[test]
+fn the_tour_shows_lines_of_its_scenarios() {
+    let tour = read("docs/tour.md");
+    let blocks: Vec<_> = tour.split("```json\n").skip(1).collect();
+    let files = ["scenarios/leadership/failover.json", "scenarios/recovery/worker-falls.json"];
+    assert_eq!(blocks.len(), files.len());
+    for (block, file) in blocks.into_iter().zip(files) {
+        let (lines, _) = block.split_once("```").unwrap();
+        assert!(read(file).contains(lines), "not in {file}:\n{lines}");
     }
 }
 
@@ -212,7 +214,11 @@ fn check_output(path: &str) {
 }
 
 /// Returns a shown `replay` command with its current options, from the output of an earlier `run` in the document.
+/// A command without a fingerprint was not copied from such output, and stays as it is.
 fn with_current_options(command: &str, printed: &str) -> String {
+    if !command.contains(" --fingerprint ") {
+        return command.to_owned();
+    }
     let Some(replay_args) = command.strip_prefix("interregnum replay ") else {
         return command.to_owned();
     };
@@ -234,8 +240,8 @@ fn output_of(command: &str) -> Option<String> {
         return None;
     }
     assert_eq!(words[0], "interregnum", "cannot be tried: {command}");
-    let (exit, text) =
-        if words[1] == "new" { run_in_empty_folder(&words) } else { interregnum(&words) };
+    let writes_files = words[1] == "new" || words.iter().any(|word| word == "--out");
+    let (exit, text) = if writes_files { run_in_empty_folder(&words) } else { interregnum(&words) };
     let expected =
         if command.contains("random-failure.json") { Exit::Failed } else { Exit::Passed };
     assert_eq!(exit, expected, "{command}\n{text}");
@@ -325,7 +331,7 @@ fn files_named_in_the_documents_exist() {
         ".ci/",
     ];
     let plain = |c: char| c.is_ascii_alphanumeric() || "_-./".contains(c);
-    for document in DOCUMENTS {
+    for document in &documents() {
         let text = read(document);
         let spans = text.split('`').skip(1).step_by(2).map(|span| (span, true));
         let links = text.split("](").skip(1).filter_map(|rest| rest.split_once(')'));
