@@ -1,4 +1,16 @@
-//! The schedules that break simpler designs. `docs/regent.md` names the simulated scenario of each.
+//! The schedules that break simpler designs. Each also has a scenario in `scenarios/leadership`, where one simulated
+//! client stands for a program with its whole cgroup.
+//!
+//! - `program-outlives-its-client`: `regent lead` is killed. Its program counts as ended only when the cgroup is empty.
+//! - `program-leaves-children`: the children of the first process are killed before the role is released.
+//! - `session-lengthened`, `session-shortened`: the replicated state has the term of each node, so the others know how
+//!   long to wait for a silent node.
+//! - `service-restarts`: the new process takes over the lease of its node.
+//! - `disk-is-lost`: a second node fails before the first is replaced. The scenario shows only that no leader is elected
+//!   until `regent init --again`.
+//! - `roles-come-and-go`: the first epoch of a new role is higher than the epochs of all deleted roles.
+//!
+//! `swarm-regent` runs the election with the settings of `regent`, under random faults and changes of the members.
 
 use crate::support::{Cluster, LONG_TERM, REGENT, ROLE, Start, is_running, signal, text, wait_for};
 use nix::sys::signal::Signal::{SIGCONT, SIGKILL, SIGSTOP};

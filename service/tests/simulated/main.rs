@@ -1,6 +1,8 @@
 //! Runs the unchanged binary on three simulated nodes, with its threads, files, signals and child processes.
 //!
 //! The simulated kernel has no cgroups. So `regent lead` and its guard kill the program's process group, and the service kills nothing.
+//! For that reason, node.sh never hits both `regent lead` and its guard with one fault. Cgroups, containers, host names,
+//! damaged files, upgrades and `regent members` are tested only with real processes.
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
 

@@ -1,4 +1,6 @@
 //! The promise of `regent`, judged by the lines of program.sh.
+//!
+//! The program prints a line every 20 ms, so the check can miss a shorter overlap.
 
 use interregnum_linux::prelude::*;
 use interregnum_sim::check::{Check, PropertyCounts, Report};
