@@ -2,6 +2,7 @@
 
 use crate::version::{Subject, Version};
 use interregnum_core::Fingerprint;
+use interregnum_reports::explanation::NodeNames;
 use interregnum_reports::{ScenarioInfo, shell_quoted};
 use interregnum_sim::campaign::SimulatorFailure;
 use interregnum_sim::registry::{AnySystem, LoadedScenario, Registry};
@@ -119,5 +120,10 @@ impl Program {
         let notation = self.registry.find(&loaded.scenario.system).map(AnySystem::notation);
         ScenarioInfo::new(&path.display().to_string(), &loaded.scenario, loaded.hash)
             .with_notation(notation.unwrap_or_default())
+    }
+
+    pub(crate) fn node_names(&self, loaded: &LoadedScenario) -> NodeNames {
+        let system = self.registry.find(&loaded.scenario.system);
+        system.map(|system| NodeNames::of(&system.node_kinds())).unwrap_or_default()
     }
 }

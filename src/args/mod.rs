@@ -339,7 +339,7 @@ pub(crate) struct ReplayArgs {
     /// The seed: decimal, 0x and hex digits, or a commit hash of 40 hex digits. Default: the seed in the file.
     #[arg(long, value_parser = parse_seed, value_name = "N")]
     pub(crate) seed: Option<u64>,
-    /// The fingerprint of the original run. If the replay has another one, that is an internal error.
+    /// The fingerprint of the original run. If the replay has another one, it ends with an error.
     #[arg(long, value_name = "HEX")]
     pub(crate) fingerprint: Option<Fingerprint>,
     /// The version of the command that made the run. Any other version refuses to replay it.
@@ -369,9 +369,9 @@ pub(crate) struct ReplayArgs {
     /// Print the trace up to this virtual time: 2s, 350ms.
     #[arg(long, value_name = "TIME")]
     pub(crate) until: Option<Duration>,
-    /// Print only events that involve this node: 1 or n1. May be given several times.
-    #[arg(long = "node", value_name = "N", value_parser = parse_node)]
-    pub(crate) nodes: Vec<u8>,
+    /// Print only events that involve this node: 1, n1 or db-1. May be given several times.
+    #[arg(long = "node", value_name = "NODE")]
+    pub(crate) nodes: Vec<String>,
     /// Print only lines that have this text within one of their columns.
     #[arg(long, value_name = "TEXT")]
     pub(crate) grep: Option<String>,
@@ -415,13 +415,6 @@ fn parse_jobs(text: &str) -> Result<u16, &'static str> {
 
 fn parse_seed_count(text: &str) -> Result<u64, &'static str> {
     text.parse().map_err(|_| "expected a number of seeds, such as 1000, not a range")
-}
-
-fn parse_node(text: &str) -> Result<u8, &'static str> {
-    text.strip_prefix('n')
-        .unwrap_or(text)
-        .parse()
-        .map_err(|_| "expected the number of a node, such as 1 or n1")
 }
 
 fn parse_hash_digits(text: &str) -> Result<String, &'static str> {

@@ -182,7 +182,13 @@ impl RunSession<'_> {
             self.output.io.print_error("interrupted; the results so far are kept");
         }
         if let Some((message, replay)) = internal_error {
-            self.output.io.print_error_lines(&[message, replay]);
+            let mut lines = vec![message.as_str()];
+            if self.program.runs_real_programs() {
+                // The message may end with the last lines of a program.
+                lines = message.lines().collect();
+            }
+            lines.push(&replay);
+            self.output.io.print_error_lines(&lines);
             return Exit::Internal;
         }
         let exits = self.summaries.iter().map(|summary| Exit::of_verdict(summary.verdict()));
@@ -295,6 +301,7 @@ impl RunSession<'_> {
             _ => campaign.seeds,
         };
         let mut summary = ScenarioSummary::new(case.clone(), &loaded.scenario, seeds)
+            .with_node_names(self.program.node_names(loaded))
             .requiring_sometimes(self.args.require_sometimes)
             .with_probes(&loaded.prepared.probes(), &self.summaries);
         // The result of a single run is printed right after this.

@@ -342,11 +342,70 @@ fn a_server_that_never_starts_is_no_pass_and_runs_no_commands() {
 }
 
 #[test]
+fn a_server_that_waits_for_an_unused_command_is_no_pass() {
+    let late = with(server("late", ""), json!({ "waits_for": ["join"] }));
+    let commands = [("join", "true"), ("finally_check", "true")];
+    let folder = Folder::with_commands(json!([server("db", ""), late]), &commands);
+    assert_has(&folder.run_with(3, calm(), 3), "late-0 never started, because it waits for `join`");
+    let join = json!({ "at": "100ms", "command": { "name": "join" } });
+    folder.run_with(3, json!({ "faults": [join] }), 0);
+}
+
+#[test]
+fn a_role_that_one_kind_calls_unique_is_unique_among_all_kinds() {
+    let kind = |name, is_unique: bool| {
+        let role = json!({ "begins": r"leads (\d)", "ends": "follows", "unique": is_unique });
+        with(server(name, "echo leads 1"), json!({ "roles": { "leader": role } }))
+    };
+    let folder = Folder::with_commands(json!([kind("east", true), kind("west", false)]), &[]);
+    assert_has(&folder.run_with(2, calm(), 1), "both have the role");
+}
+
+#[test]
+fn an_unhealed_holder_of_a_required_role_counts_unless_it_is_cut_off() {
+    let role = json!({ "begins": "leads 2", "ends": "follows", "required_within": "2s" });
+    let fields = json!({ "count": 3, "needs": 2, "roles": { "leader": role } });
+    let folder =
+        Folder::with_commands(json!([with(server("db", "echo leads {index}"), fields)]), &[]);
+    let connected = json!({ "duration": "1s", "calm": { "healed": [0, 1] } });
+    folder.run_with(3, connected.clone(), 0);
+    let cut = json!({ "faults": [{ "at": "100ms", "partition": { "isolate": "db-2" } }] });
+    assert_has(&folder.run_with(3, with(connected, cut), 1), "required: leader");
+}
+
+#[test]
+fn a_replay_knows_the_names_of_nodes_and_has_the_core_of_the_failing_step() {
+    let fields = json!({ "count": 2, "never_prints": ["panic 1"] });
+    let servers = json!([with(server("db", "(sleep 0.5; echo panic {index}) &"), fields)]);
+    let folder = Folder::with_commands(servers, &[]);
+    let printed = folder.run_with(2, calm(), 1);
+    let (_, rest) = printed.split_once("seed 0x1, at ").unwrap();
+    let (time, _) = rest.split_once(',').unwrap();
+    let options = format!("--seed 1 --node db-1 --grep ready --core db-1@{time} --out o");
+    let printed = folder.run(&format!("replay s.json --programs p.json {options}"), 1);
+    assert_has(printed.stdout.lines().nth(1).unwrap(), "db-1");
+    // The shell that has printed the line ends in the failing step.
+    assert_eq!(printed.stderr.matches("gdb -ix").count(), 1, "{}", printed.stderr);
+}
+
+#[test]
 fn no_line_escapes_its_check() {
     let role =
         |begins| json!({ "leader": { "begins": begins, "ends": "follower", "unique": true } });
     for (script, fields, code, part) in [
         ("(sleep 0.1; printf panic) &", json!({ "never_prints": ["panic"] }), 1, "it is `panic`"),
+        (
+            r"printf '\033[31mERROR\033[0m: x\n'",
+            json!({ "never_prints": ["ERROR: "] }),
+            1,
+            "a line with",
+        ),
+        (
+            r"[ {index} = 0 ] && echo leader || (sleep 1; printf 'leader\nfollower\n')",
+            json!({ "roles": role("leader") }),
+            1,
+            "at once",
+        ),
         ("echo won 1", json!({ "roles": role(r"leads (\d)|won (\d)") }), 1, "with `1`"),
         ("echo follower to leader", json!({ "roles": role("leader") }), 3, "matches both"),
     ] {

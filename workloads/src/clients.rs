@@ -386,6 +386,15 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
 
     fn on_calm(&mut self, context: &mut ClientContext<'_, M>) {
         self.calm_since = Some(context.now());
+        if self.habits.has_quiet_periods() {
+            // The rest of such a period would count against the time that the servers have for their recovery.
+            for (client, id) in &self.latest {
+                if !self.open.contains_key(id) {
+                    let pause = random_pause(self.load.pause.0, context.rng());
+                    context.set_alarm(*client, pause);
+                }
+            }
+        }
         self.habits = Habits::STEADY;
         self.fresh_keys = None;
     }

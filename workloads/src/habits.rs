@@ -75,6 +75,10 @@ impl Habits {
         }
     }
 
+    pub(crate) const fn has_quiet_periods(self) -> bool {
+        self.quiet_time.is_some()
+    }
+
     pub(crate) const fn key(self, drawn: u64) -> u64 {
         if self.has_one_key { 0 } else { drawn }
     }

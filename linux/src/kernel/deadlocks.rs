@@ -1,7 +1,9 @@
 //! Finds threads that wait for each other's mutexes.
 //!
 //! Clients often miss a deadlock, because other servers take over or a later fault restarts the node. Only a mutex of glibc names
-//! its owner, so other deadlocks show only as hangs.
+//! its owner, and only the symbol `pthread_mutex_lock` shows that a wait is for such a mutex. Other deadlocks show as hangs.
+//!
+//! POSIX lets only the owner release a mutex, so no third thread can end a cycle.
 
 use super::tasks::Tid;
 use super::{Kernel, Output};
@@ -27,7 +29,10 @@ impl Kernel {
         }
         cycle.sort();
         let places = Vec::from_iter(cycle.iter().map(|member| self.place_of_thread(*member)));
-        self.outputs.push(Output::Deadlock(places));
+        self.outputs.push(Output::Deadlock(format!(
+            "has a deadlock, because these threads wait for each other's mutexes: {}",
+            places.join("; ")
+        )));
     }
 
     /// A single thread is no cycle: some programs take a mutex twice, and let another thread release it.

@@ -109,8 +109,8 @@ pub(crate) enum Output {
         program: String,
         signal: c_int,
     },
-    /// Threads wait for each other's mutexes. Each text names a thread and its function.
-    Deadlock(Vec<String>),
+    /// Threads wait for each other's mutexes. The text continues the name of the program.
+    Deadlock(String),
     /// The first process has failed, or the last one has ended.
     Ended(Ending),
     /// The first process of a job has ended.

@@ -26,6 +26,8 @@ const LONGEST_RESTS: [u64; 10] = [16, 64, 64, 128, 128, 256, 1_000, 2_000, 2_000
 /// The seed chooses one in so many places.
 const PLACES_PER_CHOICE: [u64; 5] = [1, 2, 4, 4, 8];
 const LOCKS_PER_CHOICE: [u64; 4] = [1, 2, 2, 4];
+/// If a node reaches no chosen lock for this time, it synchronises in other ways, and gets the other places.
+const MAX_TIME_WITHOUT_LOCKS: Span = Span::millis(500);
 /// A place is rare if it has stayed open for this time, and for the longest rest.
 const MIN_RARE_TIME: Span = Span::millis(300);
 /// Places in runtimes and at waits are chosen so much less often.
@@ -44,7 +46,7 @@ pub(super) struct Rests {
     seed: u64,
     began_at: LocalTime,
     ends_at: LocalTime,
-    /// A small program may have none of the chosen places. From this time on, any call is then a place.
+    /// A small program may have none of the chosen places. From this time on, it then rests at its next call.
     middle: LocalTime,
     longest: Span,
     is_only_before_locks: bool,
@@ -89,6 +91,16 @@ impl Rests {
             sites: BTreeMap::new(),
             closed_sites: BTreeSet::new(),
             binaries: BTreeMap::new(),
+        }
+    }
+
+    fn widen_if_without_locks(&mut self, now: LocalTime) {
+        if self.is_only_before_locks
+            && self.opening_times.is_empty()
+            && now >= self.began_at.after(MAX_TIME_WITHOUT_LOCKS).min(self.middle)
+        {
+            self.is_only_before_locks = false;
+            self.sites.clear();
         }
     }
 
@@ -147,6 +159,7 @@ impl Kernel {
         if let Some(fault) = fault {
             let rests = self.rests.get_or_insert_with(|| Rests::new(fault, self.launch.seed, now));
             rests.ends_at = now.after(fault.time_left);
+            rests.widen_if_without_locks(now);
         }
     }
 

@@ -9,7 +9,13 @@ use interregnum_core::{NodeId, ProcessId, Span};
 use interregnum_sim::check::{Check, Property, PropertyCounts, PropertyKind, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_testkit::Cluster;
+use regex_lite::Regex;
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+/// Some loggers use colours without a terminal, and the author of a pattern does not see their codes.
+static COLOUR_CODE: LazyLock<Regex> = LazyLock::new(|| compile(r"\x1b\[[0-9;]*m"));
 
 pub(super) static NEVER_PRINTS: Property = Property::invariant(
     "never prints",
@@ -57,6 +63,19 @@ impl Program {
     }
 }
 
+/// Returns true if a healed node has the role, or another running node that still reaches a healed one. The healed nodes have no
+/// reason to replace such a holder.
+pub(super) fn has_holder<M: RunsPrograms>(healed: Cluster<'_, M>, role: &str) -> bool {
+    let view = healed.view();
+    view.nodes().iter().any(|node| {
+        let process = ProcessId::main(node);
+        let program = view.machine(process).and_then(M::as_process);
+        program.is_some_and(|program| program.has_role(role))
+            && !view.is_paused(process)
+            && healed.nodes().any(|(other, _)| other == node || view.is_connected(node, other))
+    })
+}
+
 pub(super) struct ForbiddenLines {
     counts: PropertyCounts,
     /// The bytes that each node has printed after its last line break.
@@ -76,7 +95,8 @@ impl ForbiddenLines {
         }
         self.counts.exercised(now);
         with_run(|run| run.has_own_check = true);
-        if let Some(pattern) = patterns.iter().find(|pattern| pattern.is_match(line)) {
+        let plain = COLOUR_CODE.replace_all(line, "");
+        if let Some(pattern) = patterns.iter().find(|it| it.is_match(line) || it.is_match(&plain)) {
             let text = escaped(line, MAX_SHOWN_CHARS);
             let what = format!("{node} prints a line with `{pattern}`; it is `{text}`");
             report.fail(self.counts.violation(what).because(now, node, "this line is forbidden"));
@@ -184,10 +204,9 @@ impl<M: RunsPrograms> Check<M> for UniqueRole {
         };
         let now = view.now();
         let Some(Fact(action)) = M::as_fact(fact) else { return };
-        // Another kind may have a role with this name that need not be unique.
         let version = with_history(node, |history| history.version.clone());
         let mut roles = version.program.roles.iter();
-        let Some(own) = roles.find(|role| role.name == self.role && role.is_unique) else { return };
+        let Some(own) = roles.find(|role| role.name == self.role) else { return };
         match action {
             Action::Printed(line) if own.is_ambiguous(line.text()) => {
                 self.ambiguous_line.get_or_insert_with(|| escaped(line.text(), MAX_SHOWN_CHARS));
@@ -206,6 +225,10 @@ impl<M: RunsPrograms> Check<M> for UniqueRole {
                     with_run(|run| run.has_own_check = true);
                     self.holders.insert(node, now);
                 } else {
+                    // The check after this step would miss a role that has also begun in it.
+                    if self.holders.get(&node) == Some(&now) {
+                        self.judge_holders(now, report);
+                    }
                     self.holders.remove(&node);
                 }
             }

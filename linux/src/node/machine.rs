@@ -540,13 +540,7 @@ impl Process {
                     may_be_intended || self.version.program.may_finish || self.may_stop();
                 report(Action::LostChild { what, is_allowed }, cx);
             }
-            Output::Deadlock(threads) => {
-                let threads = threads.join("; ");
-                let what = format!(
-                    "has a deadlock, because these threads wait for each other's mutexes: {threads}"
-                );
-                self.fail(what, cx);
-            }
+            Output::Deadlock(what) => self.fail(what, cx),
             Output::DiskFailed { path, error, is_sync } => {
                 let code = if error == DiskError::Full { "ENOSPC" } else { "EIO" };
                 let call = if is_sync { "the sync of" } else { "a call on" };
@@ -716,7 +710,9 @@ impl Process {
 impl Drop for Process {
     fn drop(&mut self) {
         self.abandon_commands();
-        self.write_due_cores(with_run(|run| run.now) + Span::nanos(1));
+        let is_last_life = with_run(|run| run.evidence.as_ref().is_some_and(|it| it.is_run_over));
+        let end = if is_last_life { Span::MAX } else { with_run(|run| run.now) + Span::nanos(1) };
+        self.write_due_cores(end);
         with_history(self.node(), |history| {
             history.latest_life.1.copies = self.kernel.files.copies()
         });

@@ -99,7 +99,7 @@ fn run_alone(kernel: &mut Kernel, last_lines: &mut LastLines) -> Result<(), Stri
                 }
                 Output::Ended(Ending::Exited(0)) => return Ok(()),
                 Output::Ended(ending) => return Err(ending.to_string()),
-                Output::Refused(what) => return Err(what),
+                Output::Refused(what) | Output::Deadlock(what) => return Err(what),
                 _ => {}
             }
         }

@@ -4,7 +4,7 @@ use super::commands::{COMMANDS_KIND, CommandCheck};
 use super::evidence::Evidence;
 use super::facts::{Action, Fact, FileRecord, FileTicket, unwrap_disk};
 use super::installation::{Config, Installation};
-use super::line_checks::{ForbiddenLines, NEVER_PRINTS, UniqueRole};
+use super::line_checks::{ForbiddenLines, NEVER_PRINTS, UniqueRole, has_holder};
 use super::lines::Line;
 use super::machine::Process;
 use super::operations::{Ledgers, lists_data};
@@ -114,7 +114,8 @@ impl<M: Machine<Message: Contains<Message>>> ProgramKinds for Simulation<Mixed<M
         add_programs(test, Some(name), &installed.0)
     }
 
-    fn command_node(self, program: Program) -> Self {
+    fn command_node(self, mut program: Program) -> Self {
+        program.serves_commands = true;
         let installed = Kind::install(1, &program);
         let test = self.service::<Process>(COMMANDS_KIND, installed.configuration(COMMANDS_KIND));
         add_programs(test, Some(COMMANDS_KIND), &installed.0)
@@ -246,9 +247,8 @@ fn add_checks<M: RunsPrograms, F: Frontend<M>>(
         }
         let id = format!("{REQUIRED_ROLE_PREFIX}{name}");
         if let Some(within) = role.required_within.filter(|_| !simulation.has_property(&id)) {
-            simulation = simulation.eventually(&id, within, move |cluster| {
-                cluster.any(|machine| <Support as ProgramSupport<M>>::has_role(machine, name))
-            });
+            simulation =
+                simulation.eventually(&id, within, move |cluster| has_holder(cluster, name));
         }
     }
     for &name in &program.commands.names {

@@ -5,7 +5,7 @@ use super::run::Run;
 use crate::Hosts;
 use interregnum_core::{NodeId, NodeSet, Span};
 use interregnum_sim::check::Report;
-use interregnum_sim::scenario::suggest_name;
+use interregnum_sim::scenario::{CommandKind, suggest_name};
 
 /// # The order of starts
 impl Program {
@@ -110,9 +110,14 @@ impl Run {
     pub(super) fn report_unused_programs(&self, report: &mut Report) {
         for history in self.nodes.values().filter(|history| history.first_start_at.is_none()) {
             let host = &history.host;
-            if history.version.program.awaited.is_empty() {
+            let awaited = &history.version.program.awaited;
+            if awaited.is_empty() {
                 report.untested(format!(
                     "{host} never started, because the run ended before its `starts_after`"
+                ));
+            } else if let Some(name) = awaited.iter().find(|name| self.is_never_in_time(name)) {
+                report.untested(format!(
+                    "{host} never started, because it waits for `{name}`, which did not succeed during the faults"
                 ));
             } else {
                 // Other seeds may choose the command.
@@ -121,6 +126,17 @@ impl Run {
         }
         if self.has_upgrade && !self.nodes.values().any(|history| history.version.is_upgrade()) {
             report.note("no node has run its upgrade, which needs a restart".to_owned());
+        }
+    }
+
+    /// Returns true for a command that comes too late for a start, or that has not succeeded and that no seed chooses.
+    fn is_never_in_time(&self, name: &str) -> bool {
+        let is_command =
+            self.first_versions.values().any(|it| it.program.commands.names.contains(&name));
+        match CommandKind::of(name) {
+            CommandKind::Listed => is_command && !self.agenda.succeeded.contains(name),
+            CommandKind::Eventually | CommandKind::Finally => is_command,
+            _ => false,
         }
     }
 

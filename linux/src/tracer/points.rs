@@ -69,7 +69,7 @@ impl Synchronisation {
             Self::Releases
         } else if name.ends_with("lock") {
             Self::Acquires
-        } else if name.starts_with("pthread_cond_") {
+        } else if name.starts_with("pthread_cond_") || name.starts_with("cnd_") {
             Self::Other
         } else {
             Self::MayAcquire

@@ -155,7 +155,14 @@ impl Binary {
 
     fn symbol_of(&self, in_file: u64) -> Option<String> {
         let (start, (size, name)) = self.symbols.range(..=in_file).next_back()?;
-        (in_file - start < *size).then(|| addr2line::demangle_auto(name.into(), None).into_owned())
+        if in_file - start >= *size {
+            return None;
+        }
+        // The demangler would take a short name of C, such as `t`, for a type of C++.
+        if !name.starts_with('_') {
+            return Some(name.clone());
+        }
+        Some(addr2line::demangle_auto(name.into(), None).into_owned())
     }
 
     fn caller(&self, address: u64, registers: Registers, memory: Memory) -> Option<Registers> {

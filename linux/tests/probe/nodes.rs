@@ -255,7 +255,7 @@ fn take_two_mutexes() {
     unsafe { libc::pthread_mutex_lock(&raw mut INDEX) };
     let evictor = thread::Builder::new().name("evictor".to_owned()).spawn(evict).unwrap();
     sleep(10);
-    if std::env::args().any(|argument| argument == "timed") {
+    if env::args().any(|argument| argument == "timed") {
         let end =
             libc::timespec { tv_sec: unsafe { libc::time(std::ptr::null_mut()) } + 2, tv_nsec: 0 };
         assert_eq!(unsafe { libc::pthread_mutex_timedlock(&raw mut CACHE, &end) }, libc::ETIMEDOUT);

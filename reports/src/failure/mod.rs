@@ -195,18 +195,24 @@ impl InvestigatedFailure<'_> {
         original: &Scenario,
         folder: &Path,
     ) -> io::Result<()> {
-        let (scenario, seed) = match &self.reduced {
+        let save = |scenario: &Scenario, seed: u64, folder: &Path| {
+            let invalid = |_| io::Error::other("the scenario is not valid");
+            save_program_evidence(&*system.prepare(scenario).map_err(invalid)?, seed, folder)?;
+            io::Result::Ok(RunInputs::read(&folder.join(RunInputs::FILE)))
+        };
+        let seed = self.run.outcome.seed;
+        let inputs = match &self.reduced {
             Some(reduced) if self.explanation.reduced.is_some() => {
-                (&reduced.scenario, reduced.outcome.seed)
+                save(&reduced.scenario, reduced.outcome.seed, folder)?;
+                // The printed command replays the original, which may read further files.
+                let draft = folder.join("original.draft");
+                let inputs = save(original, seed, &draft);
+                _ = std::fs::remove_dir_all(draft);
+                inputs?
             }
-            _ => (original, self.run.outcome.seed),
+            _ => save(original, seed, folder)?,
         };
-        let prepared =
-            system.prepare(scenario).map_err(|_| io::Error::other("the scenario is not valid"))?;
-        save_program_evidence(&*prepared, seed, folder)?;
-        let Some(mut inputs) = RunInputs::read(&folder.join(RunInputs::FILE)) else {
-            return Ok(());
-        };
+        let Some(mut inputs) = inputs else { return Ok(()) };
         inputs.fingerprint = Some(self.run.outcome.fingerprint.to_string());
         inputs.save_in(folder)
     }

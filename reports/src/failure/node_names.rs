@@ -5,7 +5,8 @@
 
 use super::values::tokens;
 use interregnum_core::{NodeId, NodeSet};
-use interregnum_sim::run::outcome::Violation;
+use interregnum_sim::cluster::event::EventKind;
+use interregnum_sim::run::outcome::{TraceLine, Violation};
 use interregnum_sim::run::stored_text::{Statement, node_number};
 use interregnum_sim::system::NodeKind;
 use schemars::JsonSchema;
@@ -17,7 +18,9 @@ use std::collections::BTreeMap;
 pub struct NodeNames(BTreeMap<String, String>);
 
 impl NodeNames {
-    pub(super) fn of(kinds: &[NodeKind]) -> Self {
+    /// Returns the host names of the nodes of these kinds.
+    #[must_use]
+    pub fn of(kinds: &[NodeKind]) -> Self {
         let names = NodeKind::host_names(kinds).into_iter();
         Self(names.map(|(node, name)| (node.to_string(), name)).collect())
     }
@@ -38,6 +41,18 @@ impl NodeNames {
     #[must_use]
     pub fn of_process<'n>(&'n self, process: &'n str) -> &'n str {
         self.0.get(process).map_or(process, String::as_str)
+    }
+
+    /// Names the nodes in a line of a trace, apart from those in the values of the system.
+    #[must_use]
+    pub fn in_trace_line(&self, mut line: TraceLine) -> TraceLine {
+        if line.kind == EventKind::FaultBegan.name() {
+            line.what = self.translate(&line.what);
+        }
+        for process in line.process.iter_mut().chain(&mut line.peer) {
+            *process = self.of_process(process).to_owned();
+        }
+        line
     }
 
     pub(crate) fn of_node(&self, node: NodeId) -> String {
@@ -99,6 +114,7 @@ impl NodeNames {
         let mut names = Vec::from_iter(&self.0);
         names.sort_by_key(|(node, _)| node_number(node));
         let clauses = Vec::from_iter(names.iter().map(|(node, name)| format!("{name} is {node}")));
-        (!clauses.is_empty()).then(|| format!("In values and traces, {}.", clauses.join(", ")))
+        (!clauses.is_empty())
+            .then(|| format!("In values and exported traces, {}.", clauses.join(", ")))
     }
 }

@@ -64,6 +64,7 @@ pub(crate) fn limit_audit(audit: &AuditResults) -> AuditResults {
 fn limit_summary(summary: &ScenarioSummary) -> ScenarioSummary {
     let mut summary = summary.clone();
     shorten_scenario(&mut summary.case);
+    summary.node_names.limit(MAX_NAME_CHARS);
     summary.kept.truncate(MAX_KEPT_RUNS);
     for run in summary.kept.iter_mut().chain(&mut summary.example) {
         shorten_run(run);

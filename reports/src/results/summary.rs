@@ -1,7 +1,7 @@
 //! Sums up all runs of one scenario in a limited amount of memory.
 
 use crate::doubts::{InconclusiveRun, PlannedChanges};
-use crate::explanation::Explanation;
+use crate::explanation::{Explanation, NodeNames};
 use crate::failure::Investigation;
 use crate::{KeptRun, RunRecord, ScenarioInfo, format_count};
 use interregnum_sim::campaign::Seeds;
@@ -91,6 +91,9 @@ pub struct ScenarioSummary {
     /// True if each `sometimes` assertion must be true in one of the runs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     requires_sometimes: bool,
+    /// The names of the nodes, if they have kinds.
+    #[serde(default, skip_serializing_if = "NodeNames::is_empty")]
+    pub(crate) node_names: NodeNames,
 }
 
 /// The number of runs with a certain caveat.
@@ -173,6 +176,7 @@ impl ScenarioSummary {
             tally: VerdictTally::new(scenario),
             live: false,
             requires_sometimes: false,
+            node_names: NodeNames::default(),
         }
     }
 
@@ -192,6 +196,12 @@ impl ScenarioSummary {
     #[must_use]
     pub fn requiring_sometimes(self, requires_sometimes: bool) -> Self {
         Self { requires_sometimes, ..self }
+    }
+
+    /// Lets reports use these names in place of the numbers of nodes.
+    #[must_use]
+    pub fn with_node_names(self, node_names: NodeNames) -> Self {
+        Self { node_names, ..self }
     }
 
     /// Marks the runs as those of real processes.
@@ -498,9 +508,10 @@ impl ScenarioSummary {
     /// Describes the caveats, one sentence each.
     pub fn caveat_lines(&self) -> impl Iterator<Item = String> {
         let of_runs = self.caveats.iter().map(|(what, CaveatSum { runs, first_ns })| {
+            let what = self.node_names.translate(what);
             let first = crate::formatting::format_time(*first_ns);
             if self.runs == 1 && *first_ns == 0 {
-                what.clone()
+                what
             } else if self.runs == 1 {
                 format!("at {first} {what}")
             } else if *first_ns == 0 {

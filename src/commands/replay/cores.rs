@@ -1,5 +1,6 @@
 //! Saves the logs, files and core files of real programs for a replay, and prints the commands that open the cores.
 
+use super::nodes::Nodes;
 use crate::args::ReplayArgs;
 use crate::exit::CommandError;
 use crate::io::Io;
@@ -10,14 +11,16 @@ use interregnum_sim::campaign::recording::{CORES_FOLDER, save_evidence_with_core
 use interregnum_sim::check::common::PROCESS_CRASHES;
 use interregnum_sim::registry::{AnySystem, LoadedScenario};
 use interregnum_sim::run::outcome::Outcome;
-use interregnum_sim::scenario::{Duration, suggest_name};
-use interregnum_sim::system::NodeKind;
+use interregnum_sim::scenario::Duration;
 use std::path::{Path, PathBuf};
+
+const PRECISION_OF_STEPS: Span = Span::micros(100);
 
 /// Reads `--core`, and refuses it and `--out` for other systems than real programs.
 pub(super) fn wanted_cores(
     args: &ReplayArgs,
     system: &dyn AnySystem,
+    nodes: &Nodes,
 ) -> Result<Option<(NodeId, Span)>, String> {
     if (args.core.is_some() || args.out.is_some()) && !system.has_real_programs() {
         return Err("`--core` and `--out` are for real programs".to_owned());
@@ -31,14 +34,7 @@ pub(super) fn wanted_cores(
     };
     let (host, time) = text.split_once('@').ok_or_else(expected)?;
     let Duration(at) = time.parse().map_err(|_| expected())?;
-    let hosts = NodeKind::host_names(&system.node_kinds());
-    if let Some((node, _)) =
-        hosts.iter().find(|(node, name)| name == host || node.to_string() == host)
-    {
-        return Ok(Some((*node, at)));
-    }
-    let help = suggest_name(host, "the nodes", hosts.iter().map(|(_, name)| name.as_str()));
-    Err(format!("there is no node `{}`; {}", host.escape_debug(), help.unwrap_or_default()))
+    Ok(Some((nodes.find(host)?, at)))
 }
 
 /// Makes the run once more, if the options ask for files or a process has crashed.
@@ -52,6 +48,10 @@ pub(super) fn save(
     if args.out.is_none() && cores.is_none() && !has_crashed {
         return Ok(());
     }
+    let cores = match cores {
+        Some((node, at)) => Some((node, exact_time(at, outcome)?)),
+        None => None,
+    };
     let parent = match &args.out {
         Some(folder) => folder.clone(),
         None => tempfile::Builder::new()
@@ -74,14 +74,24 @@ pub(super) fn save(
     if let Some((_, at)) = cores {
         let ending = format!("-at-{}ms.core", at.as_nanos() / 1_000_000);
         if !found.iter().any(|core| core.to_string_lossy().ends_with(&ending)) {
-            let end = Span::nanos(outcome.virtual_ns);
-            return Err(format!(
-                "that node has no process at {at}; it may be down then, and the run ends at {end}"
-            )
-            .into());
+            return Err(format!("that node has no process at {at}; it may be down then").into());
         }
     }
     Ok(())
+}
+
+/// The printed time of a failure is rounded, and must still give the state after the failing step.
+fn exact_time(at: Span, outcome: &Outcome) -> Result<Span, String> {
+    if let Some(violation) = &outcome.violation
+        && violation.at_ns.abs_diff(at.as_nanos()) < PRECISION_OF_STEPS.as_nanos()
+    {
+        return Ok(Span::nanos(violation.at_ns));
+    }
+    let end = Span::nanos(outcome.virtual_ns);
+    if at > end {
+        return Err(format!("that node has no process at {at}, because the run ends at {end}"));
+    }
+    Ok(at)
 }
 
 fn cores_in(folder: &Path) -> Vec<PathBuf> {

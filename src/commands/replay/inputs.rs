@@ -23,8 +23,8 @@ pub(super) fn possible_causes(
     });
     let Some((present, (path, earlier))) = found else {
         return vec![
-            "a library, a module or the processor may have changed; to find out, run this in the folder above the \
-             original's `--out`"
+            "a library, a module or the processor may have changed; no record of the original's files lies \
+             below this folder. `fuzz` and `run --out` keep such records"
                 .to_owned(),
         ];
     };

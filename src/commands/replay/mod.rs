@@ -2,6 +2,7 @@
 
 mod cores;
 mod inputs;
+mod nodes;
 mod trace_printer;
 
 use crate::args::{ReplayArgs, TraceFormat};
@@ -25,6 +26,7 @@ use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::panics::describe_panic;
 use interregnum_sim::run::verdict::{Verdict, judge};
 use interregnum_sim::scenario::replay_hash;
+use nodes::{Nodes, SelectedNodes};
 use serde::Serialize;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -45,12 +47,14 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> Comma
     let seed = args.seed.or(loaded.scenario.seed.map(|seed| seed.0));
     let seed = seed.ok_or(format!("{path}: the file has no `seed`; name the run with --seed N"))?;
     let system = program.registry.find(&loaded.scenario.system).ok_or(CommandError::PRINTED)?;
-    let wanted_cores = cores::wanted_cores(args, system)?;
+    let nodes = Nodes::of(system, &loaded.scenario);
+    let selected = nodes.select(&args.nodes)?;
+    let wanted_cores = cores::wanted_cores(args, system, &nodes)?;
     let monitor = ReplayMonitor {
         progress: RunProgress::new(io, 1, args.quiet || !args.steps),
         is_output_unusable: AtomicBool::new(false),
     };
-    match trace_run(args, &loaded, seed, &monitor, io) {
+    match trace_run(args, &loaded, seed, selected, &monitor, io) {
         Ok(Ok(mut outcome)) => {
             // If the fingerprint differs from the expected one, the run is made twice more. If these two runs differ, the
             // system is not deterministic, and that is the failure to report.
@@ -93,13 +97,14 @@ fn trace_run(
     args: &ReplayArgs,
     loaded: &LoadedScenario,
     seed: u64,
+    nodes: SelectedNodes,
     monitor: &ReplayMonitor,
     io: &mut Io,
 ) -> TraceResult {
     if args.steps {
         return catch_unwind(AssertUnwindSafe(|| loaded.prepared.run_until(seed, monitor)));
     }
-    let mut printer = TracePrinter::begin(args, io, &monitor.is_output_unusable);
+    let mut printer = TracePrinter::begin(args, nodes, io, &monitor.is_output_unusable);
     let run = || loaded.prepared.trace_until(seed, &mut printer, monitor);
     let result = catch_unwind(AssertUnwindSafe(run));
     printer.end(result.as_ref().ok().and_then(|run| run.as_ref().ok()));
@@ -154,17 +159,6 @@ fn reason_to_refuse(
                 .to_owned(),
         ]);
     }
-    let nodes = loaded.scenario.cluster.nodes;
-    if let Some(node) = args.nodes.iter().find(|node| **node >= nodes) {
-        let existing = match nodes {
-            1 => "only node 0".to_owned(),
-            _ => format!("nodes 0 to {}", nodes - 1),
-        };
-        return Some(vec![format!(
-            "there is no node {node}; {} has {existing}",
-            args.path.display()
-        )]);
-    }
     let hash = replay_hash(&loaded.scenario).to_string();
     let expected_hash = args.scenario.as_deref()?;
     // Stored results, and the lines of earlier releases, have the plain hash.
@@ -198,7 +192,8 @@ fn print_result(
     }
     let record = RunRecord { case: &case, outcome, judgement: &judgement, replay: &replay };
     let mut summary =
-        ScenarioSummary::new(case.clone(), &loaded.scenario, Seeds::one(outcome.seed));
+        ScenarioSummary::new(case.clone(), &loaded.scenario, Seeds::one(outcome.seed))
+            .with_node_names(program.node_names(loaded));
     summary.add_run(&record);
     let Some(system) = program.registry.find(&loaded.scenario.system) else {
         return Exit::Internal;

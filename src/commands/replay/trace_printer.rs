@@ -1,8 +1,10 @@
 //! Prints the trace of a replay, filtered by the options.
 
+use super::nodes::SelectedNodes;
 use crate::args::{ReplayArgs, TraceFormat};
 use crate::io::Io;
 use interregnum_core::Fingerprint;
+use interregnum_reports::explanation::NodeNames;
 use interregnum_reports::export::chrome::ChromeTrace;
 use interregnum_reports::export::shiviz::ShivizLog;
 use interregnum_reports::terminal::{trace_header, trace_line};
@@ -22,6 +24,7 @@ pub(super) struct TracePrinter<'p> {
     io: &'p mut Io,
     /// The names of the nodes given by `--node`. If there are none, all lines are selected.
     selected_nodes: Vec<String>,
+    names: NodeNames,
     /// The replies that clients have not received yet, by line. True if the reply came from a selected node.
     pending_replies: BTreeMap<u64, bool>,
     chrome: ChromeTrace,
@@ -34,6 +37,7 @@ impl<'p> TracePrinter<'p> {
     /// Prints the header of the trace.
     pub(super) fn begin(
         args: &'p ReplayArgs,
+        nodes: SelectedNodes,
         io: &'p mut Io,
         is_output_unusable: &'p AtomicBool,
     ) -> Self {
@@ -46,9 +50,18 @@ impl<'p> TracePrinter<'p> {
             TraceFormat::Chrome => drop(chrome.begin(io)),
             TraceFormat::Shiviz => drop(shiviz.begin(io)),
         }
-        let selected_nodes = args.nodes.iter().map(|node| format!("n{node}")).collect();
+        let selected_nodes = nodes.ids.iter().map(ToString::to_string).collect();
         let pending_replies = BTreeMap::new();
-        Self { args, io, selected_nodes, pending_replies, chrome, shiviz, is_output_unusable }
+        Self {
+            args,
+            io,
+            selected_nodes,
+            names: nodes.names,
+            pending_replies,
+            chrome,
+            shiviz,
+            is_output_unusable,
+        }
     }
 
     /// Completes the document. Chrome traces end with the faults and other spans of the run, if the run was completed.
@@ -128,9 +141,13 @@ impl Recorder for TracePrinter<'_> {
         self.args.state
     }
 
-    fn take(&mut self, line: TraceLine) {
+    fn take(&mut self, mut line: TraceLine) {
         if !self.involves_selected_node(&line) {
             return;
+        }
+        // Programs read the other formats, and expect numbers.
+        if self.args.format == TraceFormat::Human {
+            line = self.names.in_trace_line(line);
         }
         let fields =
             [Some(&line.kind), line.process.as_ref(), line.peer.as_ref(), Some(&line.what)];

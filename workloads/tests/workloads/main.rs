@@ -86,7 +86,7 @@ fn a_sound_set_passes_even_if_its_reads_lag() {
 fn a_run_that_passes_ends_soon_after_the_faults() {
     for workload in ["set", "lock"] {
         let short_lease = json!({ "workload": { "name": workload, "lease": "1s" } });
-        for outcome in run(Variant::Sound, &scenario(workload, &short_lease), 3) {
+        for outcome in run(Variant::Sound, &scenario(workload, &short_lease), 30) {
             assert!(outcome.virtual_ns < 9_000_000_000, "{workload}: {}", outcome.virtual_ns);
         }
     }

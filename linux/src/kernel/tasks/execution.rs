@@ -114,7 +114,7 @@ impl Kernel {
         };
         match self.execute(id, request) {
             Err(Stop::Code(Errno::ENOENT)) => Err(format!(
-                "cannot run `{path}`: the node sees no such file, or not its interpreter"
+                "cannot run `{path}`: the node sees no such file, or not its interpreter, which `file` or `readelf -l` names"
             )),
             Err(Stop::Code(code)) => {
                 Err(format!("cannot run `{path}`: {}", std::io::Error::from(code)))

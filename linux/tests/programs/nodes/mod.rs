@@ -2,6 +2,7 @@
 
 mod assertions;
 mod clients;
+mod commands;
 mod descriptions;
 mod evidence;
 mod explanations;

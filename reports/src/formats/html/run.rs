@@ -8,6 +8,7 @@ use crate::formatting::{
 use crate::tables::reasons;
 use crate::tables::{Text, Tone};
 use crate::{KeptRun, ScenarioInfo};
+use interregnum_core::NodeId;
 use interregnum_sim::check::Highlight;
 use interregnum_sim::run::outcome::{Outcome, PropertyOutcome, Violation};
 use interregnum_sim::run::verdict::Verdict;
@@ -148,7 +149,7 @@ fn details(
     html! {
         (timeline::figures(run, nodes, names))
         (timeline::odds_section(outcome, &run.odds))
-        (events_table(outcome))
+        (events_table(outcome, names))
         @if let (StepsLocation::ThisPage { prefix, traces }, Some(recording)) = (steps, &run.recording) {
             (spacetime::recorded(recording, prefix, scenario.map_or(&[], |scenario| &scenario.notation)))
             p.soft {
@@ -160,7 +161,7 @@ fn details(
         @if !outcome.drawn.is_empty() {
             details {
                 summary { "Random choices" }
-                dl { @for (name, value) in &outcome.drawn { dt { (name) } dd { (value) } } }
+                dl { @for (name, value) in &outcome.drawn { dt { (name) } dd { (names.translate(value)) } } }
             }
         }
         dl {
@@ -215,7 +216,7 @@ fn mentioned_properties<'o>(
 }
 
 /// Shows the time line as a table, for readers who cannot see the picture.
-pub(super) fn events_table(outcome: &Outcome) -> Markup {
+pub(super) fn events_table(outcome: &Outcome, names: &NodeNames) -> Markup {
     let (first, last) = first_and_last(outcome);
     let event_count = (outcome.highlights.len() as u64).saturating_add(outcome.highlights_left_out);
     let left_out = event_count - (first.len() + last.len()) as u64;
@@ -228,11 +229,11 @@ pub(super) fn events_table(outcome: &Outcome) -> Markup {
                         th.n { "Time" } th { "Node" } th { "Event" } th { "Details" }
                     } }
                     tbody {
-                        @for event in first { (event_row(event)) }
+                        @for event in first { (event_row(event, names)) }
                         @if left_out > 0 {
                             tr { td {} td {} td colspan="2" { "… " (format_number(left_out)) " events not shown …" } }
                         }
-                        @for event in last { (event_row(event)) }
+                        @for event in last { (event_row(event, names)) }
                     }
                 } }
             }
@@ -250,11 +251,11 @@ fn first_and_last(outcome: &Outcome) -> (&[Highlight], &[Highlight]) {
     (first, &events[after_gap.max(events.len().saturating_sub(LAST_EVENTS))..])
 }
 
-fn event_row(event: &Highlight) -> Markup {
+fn event_row(event: &Highlight, names: &NodeNames) -> Markup {
     html! {
         tr {
             td.n { (format_time(event.at_ns)) }
-            td { @if let Some(node) = event.node { "n" (node) } }
+            td { @if let Some(node) = event.node { (names.of_node(NodeId(node))) } }
             td { (highlight_text(event.kind)) } td { (event.what) }
         }
     }

@@ -166,14 +166,14 @@ fn the_table_shows_omitted_events_between_the_others() {
     run.highlights_left_out = 1_234;
     run.highlights = (0..700).map(|n| at(n, HighlightKind::Up, &format!("up {n}"))).collect();
     run.highlights_gap = 100;
-    let page = run::events_table(&run).into_string();
+    let page = run::events_table(&run, &Default::default()).into_string();
     for shown in ["up 0<", "up 99<", "1,434 events not shown", "up 300<", "up 699<"] {
         assert!(page.contains(shown), "{shown}");
     }
     assert!(!page.contains("up 100<") && !page.contains("up 299<"));
     run.highlights.truncate(250);
     run.highlights_left_out = 0;
-    let page = run::events_table(&run).into_string();
+    let page = run::events_table(&run, &Default::default()).into_string();
     assert!((0..250).all(|n| page.contains(&format!("up {n}<"))) && !page.contains("not shown"));
 }
 

@@ -28,9 +28,11 @@ pub fn explained_failure(style: TerminalStyle, run: &KeptRun, explanation: &Expl
 
 /// Prints a kept run of `summary`, with its explanation if it has one.
 pub(crate) fn failure_in(style: TerminalStyle, summary: &ScenarioSummary, run: &KeptRun) -> String {
-    summary
-        .explanation(run)
-        .map_or_else(|| failure(style, run), |known| explained_failure(style, run, known))
+    if let Some(known) = summary.explanation(run) {
+        return explained_failure(style, run, known);
+    }
+    let node_names = summary.node_names.clone();
+    explained_failure(style, run, &Explanation { node_names, ..Explanation::of_recording(run) })
 }
 
 /// Prints a failure in brief, as soon as it is found.
@@ -132,15 +134,14 @@ pub(super) fn verdict_and_commands(
     explanation: &Explanation,
 ) -> String {
     let outcome = &run.outcome;
-    let mut reasons = reasons::beside_violation(run);
+    let mut reasons =
+        reasons::beside_violation(run).map(|reason| explanation.node_names.translate(reason));
     let name = outcome.violation.as_ref().map(property_id);
     let headline = match (name, &outcome.observed) {
         (Some(_), Observed::Panicked(_)) => "a process panicked".to_owned(),
         (Some(name), Observed::Stalled) => format!("{name} was not met in time"),
         (Some(name), observed) => format!("{name} {}", observed_text(observed)),
-        (None, observed) => {
-            reasons.next().map_or(observed_text(observed), String::as_str).to_owned()
-        }
+        (None, observed) => reasons.next().unwrap_or_else(|| observed_text(observed).to_owned()),
     };
     let verdict = match run.judgement.verdict {
         Verdict::Passed => style.verdict_color(Verdict::Passed, "✔ found as expected"),
@@ -163,7 +164,7 @@ pub(super) fn verdict_and_commands(
     };
     let seed = style.dim(format!("seed {:#x}{place}", outcome.seed));
     let mut text = format!("{verdict}: {}  {seed}\n", style.printable(&headline));
-    text.extend(reasons.map(|reason| format!("  {}\n", style.printable(reason))));
+    text.extend(reasons.map(|reason| format!("  {}\n", style.printable(&reason))));
     if let Some(shrunk) = &run.reduction {
         let command = style.printable(&run.shrunk_command(shrunk));
         let heading = if is_reduced {

@@ -4,7 +4,7 @@ use super::failure::verdict_and_commands;
 use super::table::section;
 use super::{TerminalStyle, failure_in, table};
 use crate::ScenarioSummary;
-use crate::explanation::Explanation;
+use crate::explanation::{Explanation, NodeNames};
 use crate::formatting::{describe_unheld_time, format_count, format_number, format_time};
 use crate::tables::overview::describe_held;
 use crate::tables::{self, Text};
@@ -31,13 +31,14 @@ pub fn summary(style: TerminalStyle, summary: &ScenarioSummary) -> String {
     if summary.runs > 0 {
         text.extend(tables::of_scenario(summary).iter().map(|table| section(style, table)));
         if let Some(outcome) = only_run(summary) {
-            write_listed_faults(style, outcome, &mut text);
+            write_listed_faults(style, outcome, &summary.node_names, &mut text);
         }
         write_counts(style, summary, &mut text);
         if let Some(outcome) = only_run(summary) {
             write_unheld_lanes(style, outcome, &mut text);
             write_system_tables(style, outcome, &mut text);
-            let drawn = outcome.drawn.iter().map(|(name, value)| (&**name, style.printable(value)));
+            let shown = |value: &str| style.printable(&summary.node_names.translate(value));
+            let drawn = outcome.drawn.iter().map(|(name, value)| (&**name, shown(value)));
             write_wrapped_list(style, "Random choices:", drawn, &mut text);
         } else if summary.runs > 1 {
             write_result_counts(style, summary, &mut text);
@@ -134,7 +135,7 @@ fn describe_service(summary: &ScenarioSummary) -> Option<String> {
         if is_served && wait >= NOTABLE_WAIT_NS {
             let wait = format_millis(wait);
             return Some(format!(
-                "clients were served{after_start_up}; the longest time without an answer was {wait}"
+                "clients were served{after_start_up}, but once had to wait for {wait}"
             ));
         }
         return is_served.then(|| format!("clients were served without an outage{after_start_up}"));
@@ -153,7 +154,12 @@ fn describe_service(summary: &ScenarioSummary) -> Option<String> {
 }
 
 /// Prints the targets that the faults in the file hit in the only run.
-fn write_listed_faults(style: TerminalStyle, outcome: &Outcome, text: &mut String) {
+fn write_listed_faults(
+    style: TerminalStyle,
+    outcome: &Outcome,
+    nodes: &NodeNames,
+    text: &mut String,
+) {
     let faults = &outcome.scripted;
     let row = |fault: &ListedFault| {
         let at = fault.at_ns.map_or("–".to_owned(), format_time);
@@ -170,7 +176,7 @@ fn write_listed_faults(style: TerminalStyle, outcome: &Outcome, text: &mut Strin
         vec![
             format!("fault {}: {}", fault.fault, fault.kind),
             at,
-            target.to_owned(),
+            nodes.translate(target),
             records.join(", "),
         ]
     };
@@ -281,6 +287,8 @@ fn write_failures(style: TerminalStyle, summary: &ScenarioSummary, text: &mut St
             format_number(not_passed)
         );
     }
+    let only_names =
+        Explanation { node_names: summary.node_names.clone(), ..Explanation::default() };
     for (index, run) in explained[..shown_count].iter().enumerate() {
         text.push_str(if index > 0 { "\n" } else { "" });
         let is_repetition = run.outcome.violation.is_some()
@@ -288,7 +296,7 @@ fn write_failures(style: TerminalStyle, summary: &ScenarioSummary, text: &mut St
                 .iter()
                 .any(|earlier| earlier.failure_name() == run.failure_name());
         text.push_str(&match is_repetition {
-            true => verdict_and_commands(style, run, &Explanation::default()),
+            true => verdict_and_commands(style, run, &only_names),
             false => failure_in(style, summary, run),
         });
     }

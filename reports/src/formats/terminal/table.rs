@@ -12,6 +12,9 @@ const STYLE: TableStyle = NOTHING.header_separator(LineStyle::new('─', '─', 
 /// A longer word, such as a path, may be split to keep a table within the terminal.
 const MAX_UNSPLIT_CHARS: u16 = 16;
 
+/// The mean room that a column needs, with its padding.
+const CHARS_PER_COLUMN: usize = 11;
+
 /// Formats a table with these columns. Columns are aligned to the right if their names begin with `>`.
 ///
 /// ```
@@ -49,7 +52,7 @@ pub fn table(style: TerminalStyle, header: &[&str], rows: &[Vec<String>]) -> Str
                 width.saturating_add(2),
             )));
             if index == 0 {
-                column.set_constraint(width_of_subjects(rows, style.width));
+                column.set_constraint(width_of_subjects(rows, header.len(), style.width));
             }
         }
     }
@@ -78,10 +81,14 @@ pub(super) fn section(style: TerminalStyle, section: &Section) -> String {
 
 /// The first column names the subject of each row. It is wrapped only if a sentence would leave no room for the other columns,
 /// and never within a word.
-fn width_of_subjects(rows: &[Vec<String>], table_width: u16) -> ColumnConstraint {
+fn width_of_subjects(
+    rows: &[Vec<String>],
+    column_count: usize,
+    table_width: u16,
+) -> ColumnConstraint {
     let subjects = rows.iter().filter_map(|row| row.first()).map(String::as_str);
     let widest = subjects.clone().map(visible_length).max().unwrap_or(0);
-    if widest <= usize::from(table_width) * 2 / 5 {
+    if widest + CHARS_PER_COLUMN * column_count <= table_width.into() {
         return ColumnConstraint::ContentWidth;
     }
     let width = longest_word(subjects).max(table_width / 4);

@@ -14,7 +14,7 @@ pub struct RunInputs {
     pub real_processor: String,
     /// The release of the computer's Linux.
     pub real_kernel: String,
-    /// That of the failed run, also if the record is of its reduced form.
+    /// The fingerprint of the failed run.
     pub fingerprint: Option<String>,
     /// The inputs of each node, by its host name. An upgrade and a preparation count as further nodes.
     pub nodes: BTreeMap<String, NodeInputs>,

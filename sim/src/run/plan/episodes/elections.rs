@@ -141,7 +141,7 @@ pub(super) fn diverged_logs(script: &mut Script<'_>) {
     script.add(when(stop, UNSYNCED, nth, within), down);
     script.wait(within);
     if script.percent(70) {
-        // Otherwise the others already stand for election when the old leader returns, and it hardly ever wins.
+        // All restart. Otherwise the others already stand for election when the old leader returns, and it hardly ever wins.
         script.add_brief(Fault::crash(script.programs()));
     }
     script.wait(down - within);

@@ -9,7 +9,7 @@ use crate::scenario::{
 };
 use interregnum_core::Span;
 
-/// The guide to servers recommends this timeout for client programs.
+/// `docs/workloads.md` recommends this timeout for client programs.
 const USUAL_CLIENT_TIMEOUT: Span = Span::secs(1);
 
 /// A side of a seam.

@@ -1,0 +1,46 @@
+//! The commands, preparations and checks of lines in a Rust test. The tests of the command cover their details.
+
+use super::*;
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
+
+fn server(script: &str) -> Program {
+    let script = format!("echo ready; sleep 1; {script}; exec sleep 1000");
+    Program::new("sh").args(["-c", &script]).ready_when_prints("ready")
+}
+
+#[test]
+fn a_term_may_have_only_one_leader() {
+    let test = |term: &str| {
+        let program = server(&format!("echo leads in {term}"));
+        let program = program.role("leader", r"leads in (\d+)", "follows").unique_role("leader");
+        Process::nodes(2, program).random_faults([])
+    };
+    test("{index}").assert_holds(0..1);
+    failure(test("7"), &["both have the role `leader`"]);
+}
+
+#[test]
+fn a_prepared_file_reaches_the_server_and_a_forbidden_line_fails() {
+    let test = |word: &str| {
+        let preparation = ["sh", "-c", &format!("echo {word} >state")];
+        let program = server("cat state").prepared_by(preparation).never_prints("corrupt");
+        Process::nodes(1, program).random_faults([])
+    };
+    test("sound").assert_holds(0..1);
+    failure(test("corrupt"), &["prints `corrupt`"]);
+}
+
+#[test]
+fn the_status_of_a_final_command_decides() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("finally_check");
+    fs::write(&path, "#!/bin/sh\nexit $STATUS\n").unwrap();
+    fs::set_permissions(&path, Permissions::from_mode(0o755)).unwrap();
+    let test = |status: &str| {
+        let commands = Program::of_commands(folder.path()).env("STATUS", status);
+        Process::of_kind("db", 1, server("true")).command_node(commands).random_faults([])
+    };
+    test("0").assert_holds(0..1);
+    failure(test("3"), &["finally_check", "status 3"]);
+}
