@@ -8,9 +8,10 @@ use super::FailingRun;
 use super::search::Search;
 use super::steps;
 use crate::run::outcome::TraceLine;
+use crate::run::plan::time_until_calm;
 use crate::run::trace::Recorder;
 use crate::run::traced::TracedFault;
-use crate::scenario::Scenario;
+use crate::scenario::{NamedKind, Scenario};
 use crate::system::NodeKind;
 use interregnum_core::{Fingerprint, Span};
 use serde_json::Value;
@@ -46,6 +47,8 @@ impl Search<'_> {
             candidates.extend((0..ATTEMPTS / 2).map(|attempt| delayed(&candidate, attempt)));
         }
         best = self.try_in_order(&candidates, &best, 1).map_or(best, |(_, found)| found);
+        best =
+            self.try_in_order(&with_only_rests(&best), &best, 1).map_or(best, |(_, found)| found);
         let mut idle_rounds = 0;
         while idle_rounds < ATTEMPTS && !best.scenario.faults.is_empty() && !self.is_over() {
             let count = best.scenario.faults.len();
@@ -88,6 +91,26 @@ impl Search<'_> {
         }
         best
     }
+}
+
+/// Returns scenarios in which one fault of rests takes the time of all faults. A race often needs no other fault, but any change
+/// loses its moment. With the same places for a longer time, it gets many new chances.
+fn with_only_rests(run: &FailingRun) -> Vec<Scenario> {
+    let faults = &run.scenario.faults;
+    let [first, _, ..] = faults.as_slice() else { return Vec::new() };
+    let length = time_until_calm(&run.scenario) - first.at.0;
+    let mut candidates = Vec::new();
+    // The latest rests are most likely the cause.
+    let mut attempts = 2 * ATTEMPTS;
+    for fault in faults.iter().rev() {
+        if fault.named_kind() == Some(NamedKind::ThreadRests) {
+            let rests = fault.clone().at(first.at.0).lasting(length);
+            let scenario = Scenario { faults: vec![rests], ..run.scenario.clone() };
+            candidates.extend((0..attempts).map(|attempt| delayed(&scenario, attempt)));
+            attempts /= 3;
+        }
+    }
+    candidates
 }
 
 fn delayed(scenario: &Scenario, attempt: u64) -> Scenario {
