@@ -10,7 +10,9 @@ use super::stable_period::StablePeriod;
 use super::stopped_nodes::tolerated_stops;
 use super::{FaultList, THIRD_PPM, commands, episodes, hung_disks, spared_clients};
 use crate::cluster::rng::{RandomSource, SeededRng};
-use crate::scenario::{Chaos, ChaosKind, ChaosLimits, Duration, MemberChange, NamedKind, Ratio};
+use crate::scenario::{
+    Chaos, ChaosKind, ChaosLimits, Duration, MemberChange, NamedKind, Ratio, SeamTrigger,
+};
 use interregnum_core::Span;
 
 /// The lowest number of kinds in a run with independent faults, if that many are allowed.
@@ -201,8 +203,11 @@ impl RandomFaults {
         let elections = cluster.failover_time.map_or(Span::ZERO, |time| time.times(3));
         let delay = delay.max(elections.min(length.mul_div_floor(1, 8)));
         self.faults.retain_mut(|fault| {
-            // These faults may aim at a first start.
-            if fault.at.0 > Span::ZERO || fault.when.is_none() {
+            // Faults that wait from the beginning may aim at a first start. But the first leader must get its time.
+            let waits_for_leader = |when: &SeamTrigger| {
+                cluster.roles.iter().any(|role| when.seam == SeamTrigger::role_begins(role))
+            };
+            if fault.at.0 > Span::ZERO || fault.when.as_ref().is_none_or(waits_for_leader) {
                 fault.at.0 = fault.at.0 + delay;
             }
             fault.at.0 < length

@@ -40,7 +40,8 @@ pub(super) fn stale_leader(script: &mut Script<'_>) {
     let away = script.return_of_clients() + script.long();
     if script.cluster.allows(ChaosKind::HungDisk) && script.percent(40) {
         // The leader cannot store its successor's term, so its timers for leases go on.
-        let hang = away + script.election();
+        // The leases of clients are mostly several times as long as an election.
+        let hang = away + script.election().times(script.up_to(3).into());
         script.add(Fault::hung_disk(leader), hang);
         return script.wait(hang);
     }
