@@ -13,7 +13,7 @@ mod rests;
 mod scheduler;
 mod semaphores;
 mod shared_memory;
-mod shortfalls;
+pub(crate) mod shortfalls;
 mod table;
 mod tasks;
 mod time;

@@ -23,7 +23,7 @@ enum Shortfall {
     File(String),
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Shortfalls {
     /// Each stands once, after the count of calls at which it was last met. The latest is the last.
     latest: VecDeque<(u64, Shortfall)>,
@@ -58,6 +58,10 @@ impl Shortfalls {
             self.latest.pop_front();
         }
         self.latest.push_back((self.call_count, shortfall));
+    }
+
+    pub(crate) fn forget(&mut self, harmless: &Self) {
+        self.latest.retain(|(_, own)| harmless.latest.iter().all(|(_, other)| other != own));
     }
 
     /// Returns a clause about the shortfalls shortly before now, which begins with a semicolon. It is empty if there are none.

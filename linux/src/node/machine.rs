@@ -630,6 +630,7 @@ impl Process {
         with_history(self.node(), |history| {
             history.is_awaited = false;
             history.has_been_ready = true;
+            history.harmless_shortfalls = self.kernel.shortfalls.clone();
         });
     }
 
@@ -667,6 +668,10 @@ impl Process {
             with_run(|run| run.exit_count += 1);
         }
         if !has_obeyed && !has_finished && !self.may_stop() {
+            if !self.is_ready {
+                let harmless = with_history(self.node(), |it| it.harmless_shortfalls.clone());
+                self.kernel.shortfalls.forget(&harmless);
+            }
             return self.fail(what + &self.kernel.shortfalls.describe_recent(), cx);
         }
         report(Action::Notable(what), cx);

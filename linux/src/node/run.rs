@@ -8,6 +8,7 @@ use super::lines::Line;
 use super::time_shares::TimeShares;
 use crate::kernel::Ending;
 use crate::kernel::files::Layout;
+use crate::kernel::shortfalls::Shortfalls;
 use interregnum_core::{Life, NodeId, NodeSet, Span};
 use interregnum_sim::check::Failure;
 use interregnum_sim::check::common::PROGRAMS_RUN;
@@ -71,6 +72,8 @@ pub(super) struct History {
     /// `None` while the program waits for others.
     pub(super) first_start_at: Option<Span>,
     pub(super) has_been_ready: bool,
+    /// The program has become ready in spite of these, so they do not explain why a later start fails.
+    pub(super) harmless_shortfalls: Shortfalls,
     /// True while the faults wait for the node.
     pub(super) is_awaited: bool,
     pub(super) paused_since: Option<Span>,
@@ -131,6 +134,7 @@ impl Run {
             version: Arc::clone(version),
             first_start_at: None,
             has_been_ready: false,
+            harmless_shortfalls: Shortfalls::default(),
             is_awaited: true,
             paused_since: None,
             held_up_until: Span::ZERO,
