@@ -300,8 +300,9 @@ impl RunSession<'_> {
             Some(Ok(Some(outcome))) => Seeds::one(outcome.seed),
             _ => campaign.seeds,
         };
+        let node_names = self.program.node_names(loaded);
         let mut summary = ScenarioSummary::new(case.clone(), &loaded.scenario, seeds)
-            .with_node_names(self.program.node_names(loaded))
+            .with_node_names(node_names.clone())
             .requiring_sometimes(self.args.require_sometimes)
             .with_probes(&loaded.prepared.probes(), &self.summaries);
         // The result of a single run is printed right after this.
@@ -331,7 +332,8 @@ impl RunSession<'_> {
                 if prints_failures && summary.failed <= MAX_PRINTED_FAILURES {
                     let seed = format!("seed {:#x}", outcome.seed);
                     let reason = judgement.reasons.first().map_or("", String::as_str);
-                    progress.line.suspend(|| output.io.print_failure(&seed, reason, &replay));
+                    let reason = node_names.in_reason(reason, &outcome);
+                    progress.line.suspend(|| output.io.print_failure(&seed, &reason, &replay));
                 }
             }
             if output.has_no_output() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }

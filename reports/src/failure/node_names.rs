@@ -6,7 +6,7 @@
 use super::values::tokens;
 use interregnum_core::{NodeId, NodeSet};
 use interregnum_sim::cluster::event::EventKind;
-use interregnum_sim::run::outcome::{TraceLine, Violation};
+use interregnum_sim::run::outcome::{Outcome, TraceLine, Violation};
 use interregnum_sim::run::stored_text::{Statement, node_number};
 use interregnum_sim::system::NodeKind;
 use schemars::JsonSchema;
@@ -69,6 +69,17 @@ impl NodeNames {
     fn with_host(&self, node: NodeId, host: &str) -> String {
         let name = self.of_node(node);
         if name == host { name } else { format!("{name} ({host})") }
+    }
+
+    /// Names the nodes in a reason for the verdict on this run.
+    #[must_use]
+    pub fn in_reason(&self, reason: &str, outcome: &Outcome) -> String {
+        match &outcome.violation {
+            Some(violation) if !self.is_empty() && violation.is_repeated_by(reason) => {
+                format!("{} failed: {}", violation.invariant, self.describe_failure(violation))
+            }
+            _ => self.translate(reason),
+        }
     }
 
     /// Returns the sentence of a failure.
