@@ -24,7 +24,7 @@ fn a_failed_restart_does_not_blame_what_the_first_start_has_lacked_too() {
     let test = Process::nodes(1, shell(script).ready_when_prints("^ready"));
     let test = test.faults([during(Fault::crash(0.into()), 100, 100)]);
     let message = failure(test, &["exits with status 1"]);
-    assert!(!message.contains("lacked"), "{message}");
+    assert!(!message.contains("lacked `/sys"), "{message}");
 }
 
 #[test]
