@@ -105,3 +105,12 @@ fn a_long_line_is_short_in_the_steps_and_whole_on_the_page() {
     let page = std::fs::read_to_string(folder_in(&message).with_file_name("index.html")).unwrap();
     assert_eq!(page.matches(&format!("<pre>a{}z", "0".repeat(300))).count(), 1);
 }
+
+#[test]
+fn turning_points_long_before_the_failure_are_steps() {
+    let script = "mkdir first && sleep 1000; sleep 1; echo leads
+        for _ in $(seq 60); do sleep 0.1; seq 1000; done; exit 1";
+    let program = shell(script).role("leader", "leads", "follows");
+    let test = Process::nodes(1, program).faults([during(Fault::crash(0.into()), 100, 100)]);
+    failure(test, &["exits with status 1", "n0 crashes", "takes the role `leader`"]);
+}

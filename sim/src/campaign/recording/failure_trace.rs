@@ -18,6 +18,8 @@ const RECORDED_LINES: usize = 400;
 const SEARCHED_LINES: usize = 50_000;
 /// The largest number of earlier lines to keep from the times of the evidence.
 const MAX_EVIDENCE_LINES: usize = 100;
+/// The number of turning points to keep from before the searched lines. A busy server fills those lines in a few seconds.
+const MAX_TURNING_POINTS: usize = 100;
 /// The most notes after one line.
 const MAX_NOTES: usize = 20;
 /// The most activities after one line. Then those after the first half give way, and lines of logs before all others.
@@ -74,9 +76,13 @@ pub fn trace_failure(
         return None;
     }
     let selector = LineSelector::new(failed, true).select(prepared, failed, monitor)?;
+    let mut events = selector.early;
+    events.extend(selector.turning_points);
+    events.sort_by_key(|event| event.line);
+    events.extend(selector.last);
     Some(FailureTrace {
-        lines: selector.early.iter().chain(&selector.last).map(|it| it.text.clone()).collect(),
-        events: selector.early.into_iter().chain(selector.last).collect(),
+        lines: events.iter().map(|it| it.text.clone()).collect(),
+        events,
         programs: selector.programs.keys().map(ProcessId::to_string).collect(),
         waiting_tasks: selector.waiting_tasks,
         log: selector.log.finish(),
@@ -87,13 +93,16 @@ pub fn trace_failure(
     })
 }
 
-/// Keeps the last lines, and earlier ones from the times of the evidence.
+/// Keeps the last lines, and earlier ones that are from the times of the evidence or are turning points.
 #[derive(Default)]
 pub(super) struct LineSelector {
     /// True for a [`FailureTrace`], false for a recording.
     searches_causes: bool,
     early: Vec<TracedEvent>,
+    turning_points: VecDeque<TracedEvent>,
     last: VecDeque<TracedEvent>,
+    /// The latest line, if it was not kept. Only the activity after it shows whether it changes a role.
+    skipped: Option<TracedEvent>,
     faults: Vec<TracedFault>,
     power_failures: Vec<PowerFailure>,
     step_ends: VecDeque<StepEnd>,
@@ -135,6 +144,10 @@ const fn data_bytes(activity: &Activity) -> usize {
     }
 }
 
+const fn changes_role(activity: &Activity) -> bool {
+    matches!(activity, Activity::ChangesRole { .. })
+}
+
 impl LineSelector {
     pub(super) fn new(failed: &Outcome, searches_causes: bool) -> Self {
         let violation = failed.violation.as_ref();
@@ -170,6 +183,16 @@ impl LineSelector {
 
     pub(super) fn take_lines(&mut self) -> Vec<TraceLine> {
         self.early.drain(..).chain(self.last.drain(..)).map(|event| event.text).collect()
+    }
+
+    /// Returns true if a program stops, goes on or changes its role in this line.
+    fn is_turning_point(&self, line: &TracedEvent) -> bool {
+        use EventKind::{Booted, Crashed, Halted, Paused, Resumed};
+        if self.programs.is_empty() || line.at_ns == 0 {
+            return false;
+        }
+        matches!(line.kind, Booted | Crashed | Halted | Paused | Resumed)
+            || line.activities.iter().any(|it| changes_role(&it.activity))
     }
 
     const fn max_last_lines(&self) -> usize {
@@ -213,6 +236,9 @@ impl Recorder for LineSelector {
         }
         let name = process.to_string();
         self.log.add_activity(at_ns, &name, &activity);
+        if changes_role(&activity) {
+            self.last.extend(self.skipped.take());
+        }
         // The lines of other processes, and the fates of earlier effects, are no part of this step.
         let of_now = self.last.iter_mut().rev().take_while(|line| line.at_ns == at_ns);
         let mut own = of_now.filter(|line| line.process.as_ref() == Some(&name));
@@ -291,9 +317,11 @@ impl Recorder for LineSelector {
         if self.searches_causes {
             self.log.add_line(&line);
         }
-        if !self.wants_latest {
+        if !self.wants_latest && !self.is_turning_point(&line) {
+            self.skipped = Some(line);
             return;
         }
+        self.skipped = None;
         self.byte_count += line.what.len();
         self.last.push_back(line);
         let max_lines = self.max_last_lines().max(self.last.len() - 1);
@@ -305,6 +333,11 @@ impl Recorder for LineSelector {
                 old.activities.iter().map(|it| data_bytes(&it.activity)).sum::<usize>();
             if self.evidence_times.contains(&old.at_ns) && self.early.len() < MAX_EVIDENCE_LINES {
                 self.early.push(old);
+            } else if self.is_turning_point(&old) {
+                if self.turning_points.len() == MAX_TURNING_POINTS {
+                    self.turning_points.pop_front();
+                }
+                self.turning_points.push_back(old);
             }
         }
     }
