@@ -206,6 +206,7 @@ fn details(fault: &Fault) -> String {
         fields.remove(&fault.label().replace('-', "_")).and_then(|own| own.as_object().cloned());
     let is_told = |(name, value): &(String, Value)| match name.as_str() {
         "at" | "for" | "when" | "dice" | "why" | "limits" | "groups" => false,
+        "only" => value.as_object().is_none_or(|limits| !limits.is_empty()),
         "reached_by" => value != "all",
         "isolate" | "from" | "to" if fault.partition.is_some() => false,
         "target" if has_only_host_names(value) => false,

@@ -359,11 +359,11 @@ fn systems_section(systems: &[System<'_>], planted_bugs: Option<Text>) -> Sectio
     let scenarios = systems.iter().flat_map(|it| &it.scenarios);
     let mut caveats = scenarios.filter_map(|it| Some((&it.case.path, it.caveat_lines().next()?)));
     let with_caveats = caveats.next().map(|(path, line)| {
-        let count = format_count(1 + caveats.count() as u64, "scenario");
-        Text::toned(
-            Tone::Untested,
-            format!("Not fully judged: {count}, such as {path}: {}", cut(&line)),
-        )
+        let scenarios = match caveats.count() as u64 {
+            0 => path.clone(),
+            others => format!("{}, such as {path}", format_count(1 + others, "scenario")),
+        };
+        Text::toned(Tone::Untested, format!("Not fully judged: {scenarios}: {}", cut(&line)))
     });
     let columns = [
         "System",
@@ -465,9 +465,7 @@ mod tests {
             kinds: Vec::new(),
         }];
         let overview = systems_of(&[test_data::summary("t", 1, &[outcome])]);
-        assert!(
-            overview.systems.notes.iter().any(|it| it.text.starts_with("Not fully judged: 1 "))
-        );
+        assert!(overview.systems.notes.iter().any(|it| it.text.starts_with("Not fully judged: ")));
         assert!(overview.details[3].rows[0][4].text.ends_with("clocks are too fast"));
     }
 

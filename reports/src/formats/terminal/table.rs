@@ -88,10 +88,10 @@ fn width_of_subjects(
 ) -> ColumnConstraint {
     let subjects = rows.iter().filter_map(|row| row.first()).map(String::as_str);
     let widest = subjects.clone().map(visible_length).max().unwrap_or(0);
-    if widest + CHARS_PER_COLUMN * column_count <= table_width.into() {
+    let width = longest_word(subjects).max(table_width / 4);
+    if widest <= width.into() || widest + CHARS_PER_COLUMN * column_count <= table_width.into() {
         return ColumnConstraint::ContentWidth;
     }
-    let width = longest_word(subjects).max(table_width / 4);
     ColumnConstraint::LowerBoundary(Width::Fixed(width.saturating_add(3)))
 }
 
@@ -123,6 +123,14 @@ mod tests {
         let rows = [vec!["word ".repeat(19), "must be true in some run".to_owned()]];
         let text = table(TerminalStyle::PLAIN, &["Liveness", "Name"], &rows);
         assert!(text.contains("must be true in some run"), "{text}");
+    }
+
+    #[test]
+    fn a_short_subject_takes_no_room_from_many_columns() {
+        let mut row = vec!["a".repeat(14)];
+        row.resize(9, "7.5 %".to_owned());
+        let text = table(TerminalStyle::PLAIN, &["A"; 9], &[row]);
+        assert!(text.contains("a   7.5 %"), "{text}");
     }
 
     #[test]
