@@ -15,11 +15,13 @@ use interregnum_sim::check::{Check, Failure, Property, PropertyCounts, Report, V
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{CrashCause, Event, EventKind, EventKinds};
 use interregnum_sim::run::stored_text::Statement;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub(super) struct Supervisor {
     counts: PropertyCounts,
     recovery: Recovery,
+    taken_roles: BTreeSet<&'static str>,
     child_crash_count: u64,
     /// The first crash of a child that fails the run. The run goes on, because a loss of data may follow from it.
     child_crash: Option<Failure>,
@@ -30,6 +32,7 @@ impl Supervisor {
         Self {
             counts: PropertyCounts::new(&PROGRAMS_RUN),
             recovery: Recovery::default(),
+            taken_roles: BTreeSet::new(),
             child_crash_count: 0,
             child_crash: None,
         }
@@ -57,6 +60,22 @@ impl Supervisor {
                 }
             }
             _ => {}
+        }
+    }
+
+    /// With a wrong pattern, all faults that aim at a role miss. A unique role has a check of its own for that.
+    fn note_vacant_roles(&self, report: &mut Report) {
+        let mut roles = BTreeSet::new();
+        with_run(|run| {
+            for version in run.first_versions.values() {
+                let unchecked = version.program.roles.iter().filter(|role| !role.is_unique);
+                roles.extend(unchecked.map(|role| role.name));
+            }
+        });
+        for role in roles.difference(&self.taken_roles) {
+            report.note(format!(
+                "no line matched `begins` of the role `{role}`, so no fault could aim at its holder"
+            ));
         }
     }
 
@@ -116,6 +135,9 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
                 let Some(Fact(action)) = M::as_fact(fact) else { return };
                 self.counts.exercised(now);
                 match action {
+                    Action::ChangedRole { name, has_role: true } => {
+                        self.taken_roles.insert(name);
+                    }
                     Action::ChangedRole { .. }
                     | Action::TookTerm { .. }
                     | Action::EndedCommand { .. }
@@ -191,6 +213,7 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
         }
         self.recovery.set_time(view.now());
         self.recovery.finish(report);
+        self.note_vacant_roles(report);
         with_run(|run| {
             run.now = Span::nanos(view.now().0);
             run.agenda.finish(report);

@@ -47,6 +47,9 @@ impl ProgramReader<'_> {
                 hosts,
             ));
         }
+        // Python does not sync the modules that it compiles. A real installation has compiled them long ago, but a node would
+        // compile those of `{here}` just before a power failure breaks them.
+        program = program.env("PYTHONDONTWRITEBYTECODE", "1");
         for (name, value) in fields.env {
             let path = format!("{path}.env{}", path_step(name));
             if name.is_empty() || name.contains(['=', '\0']) {
