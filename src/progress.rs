@@ -184,7 +184,8 @@ impl Monitor for RunProgress {
         self.events.fetch_add(outcome.events, Ordering::Relaxed);
         if let Some(bar) = &self.line.bar {
             bar.inc(u64::from(self.finished_bugs.is_none()));
-        } else {
+        } else if self.finished_bugs.is_some() || finished_runs < self.total {
+            // A run is judged only after this call, so a line about the last run could deny its failure.
             self.line.update(|| Some(self.describe(finished_runs)));
         }
     }

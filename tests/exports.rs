@@ -263,3 +263,12 @@ fn chrome_spans_follow_the_filter_options() {
     let some = spans(&["--grep", "Promised"]);
     assert!(some.iter().all(|event| event.cat != "state") && !some.is_empty());
 }
+
+#[test]
+fn a_search_without_a_match_says_so() {
+    for (text, has_match) in [("Promised", true), ("PROMISED", false)] {
+        let args = ["replay", "paxos/accepted-not-durable", "--seed", "1", "--grep", text];
+        let (_, _, notes) = interregnum(&args);
+        assert_eq!(notes.contains("no line matches"), !has_match, "{notes}");
+    }
+}

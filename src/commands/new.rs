@@ -165,7 +165,7 @@ fn copy_example(example: &Example, args: &NewArgs, io: &mut Io) -> CommandResult
     io.print_note(&format!(
         "wrote the example to {name}; to try it on Debian 12:\n  sudo apt-get install {packages}\n  \
          interregnum run --programs {programs} --workload {workload} --seeds 0..10 --out report\n\
-         .github/workflows/fuzz.yml runs it every night in CI\n"
+         .github/workflows/fuzz.yml runs it every night in CI, and README.md explains the example\n"
     ));
     Ok(Exit::Passed)
 }

@@ -2,7 +2,7 @@
 //! `--workload`. A file on disk with the same name takes precedence.
 
 use crate::Program;
-use crate::workload::{PROGRAMS_SYSTEM, WorkloadScenario};
+use crate::workload::WorkloadScenario;
 use interregnum_sim::scenario::nearest_name;
 use serde::Deserialize;
 use std::borrow::Cow;
@@ -78,12 +78,4 @@ fn name_of(path: &Path) -> Option<&Path> {
 fn has_system_of(program: &Program, text: &str) -> bool {
     let field: Result<SystemField, _> = serde_json::from_str(text);
     field.is_ok_and(|field| program.registry.find(&field.system).is_some())
-}
-
-/// Returns true if a scenario is for real programs, and the command line has named none.
-pub(super) fn needs_programs(program: &Program, file: &[u8]) -> bool {
-    let without_comments = json_strip_comments::StripComments::new(file);
-    let field: Result<SystemField, _> = serde_json::from_reader(without_comments);
-    field.is_ok_and(|it| it.system == PROGRAMS_SYSTEM)
-        && program.registry.find(PROGRAMS_SYSTEM).is_none()
 }

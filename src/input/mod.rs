@@ -9,6 +9,7 @@ use crate::exit::CommandError;
 use crate::files::plain_io_error;
 use crate::io::Io;
 use crate::output::report_folder::is_report;
+use crate::workload::PROGRAMS_SYSTEM;
 use built_in::SCENARIO_FOLDER;
 use interregnum_reports::diagnostic::{format_problems, format_warnings};
 use interregnum_sim::registry::{self, LoadedScenario, MAX_FILE_BYTES};
@@ -261,14 +262,25 @@ pub(crate) fn load_scenario(program: &Program, path: &Path, io: &mut Io) -> Opti
     match try_load_scenario(program, path) {
         Ok(loaded) => return Some(loaded),
         Err(LoadError::Unreadable(reason)) => io.print_error(&format!("{name}: {reason}")),
-        Err(LoadError::Invalid(bytes, mistakes)) => {
-            io.print_note(&format_problems(io.stderr_style(), &name, &bytes, &mistakes));
-            if built_in::needs_programs(program, &bytes) {
-                io.print_note_line("a scenario never names its programs; add `--programs FILE`");
-            }
-        }
+        Err(LoadError::Invalid(bytes, mistakes)) => match misuse_of_programs(program, &bytes) {
+            Some(advice) => io.print_error(&format!("{name}: {advice}")),
+            None => io.print_note(&format_problems(io.stderr_style(), &name, &bytes, &mistakes)),
+        },
     }
     None
+}
+
+/// Returns advice if the mistake is in the command line, so that a list of the file's mistakes would mislead.
+fn misuse_of_programs(program: &Program, file: &[u8]) -> Option<&'static str> {
+    let without_comments = json_strip_comments::StripComments::new(file);
+    let fields: Value = serde_json::from_reader(without_comments).ok()?;
+    if fields["system"] == PROGRAMS_SYSTEM && program.registry.find(PROGRAMS_SYSTEM).is_none() {
+        Some("this scenario is for real programs; add `--programs FILE` to name them")
+    } else if fields["system"].is_null() && fields["servers"].is_array() {
+        Some("this is a programs file, not a scenario; put `--programs` before it")
+    } else {
+        None
+    }
 }
 
 /// Prints the warnings about a scenario that can be run.

@@ -209,6 +209,12 @@ fn a_scenario_alone_executes_nothing() {
 }
 
 #[test]
+fn a_programs_file_in_place_of_a_scenario_is_recognised() {
+    let printed = Folder::with_client(SOUND).run("run p.json", 2);
+    assert_has(&printed.stderr, "p.json: this is a programs file, not a scenario");
+}
+
+#[test]
 fn mistakes_in_the_file_have_their_places_and_the_nearest_names() {
     let folder = Folder::with_client(&["sh", "{here}/clint.sh"]);
     folder.edit("p.json", |file| {
@@ -314,4 +320,13 @@ fn a_client_that_cannot_connect_at_first_is_restarted() {
 fn the_committed_schema_of_programs_is_current() {
     let printed = Folder::with_client(SOUND).run("scenario schema --of-programs", 0).stdout;
     snapbox::assert_data_eq!(printed, snapbox::file!["../../linux/programs.schema.json"].raw());
+}
+
+#[test]
+fn the_result_names_a_role_that_no_line_begins() {
+    let folder = Folder::with_client(SOUND);
+    let roles = json!({ "leader": { "begins": "became leader", "ends": "became follower" } });
+    folder.edit("p.json", |file| file["servers"][0]["roles"] = roles);
+    let printed = folder.run("run power.json --programs p.json", 0);
+    assert_has(&printed.stdout, "no line matched `begins` of the role `leader`");
 }

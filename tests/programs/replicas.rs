@@ -49,6 +49,10 @@ fn random_faults_fail_only_the_replica_that_skips_elements() {
     let run = "run --programs p.json --workload set --format json --seeds";
     replicated_set("skipping", "client").run(&format!("{run} 0..10"), 1);
     for replica in ["prompt", "lagging"] {
-        replicated_set(replica, "client").run(&format!("{run} 0..200"), 0);
+        let folder = replicated_set(replica, "client");
+        // On a busy computer, one command for all seeds would reach its time limit.
+        for first in (0..200).step_by(50) {
+            folder.run(&format!("{run} {first}..{}", first + 50), 0);
+        }
     }
 }

@@ -112,7 +112,7 @@ impl CampaignStatus {
         let property_count = properties.collect::<BTreeSet<_>>().len();
         let exercised = property_count.saturating_sub(state.never_exercised().len());
         format!(
-            "{runs}, {rate}/s, {} findings, {exercised} of {property_count} properties exercised, {} verified",
+            "{runs}, {rate}/s, {} findings, {exercised} of {property_count} properties exercised, {} runs repeated",
             state.findings.len(),
             format_number(state.verified)
         )

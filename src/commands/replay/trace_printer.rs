@@ -7,6 +7,7 @@ use interregnum_core::Fingerprint;
 use interregnum_reports::explanation::NodeNames;
 use interregnum_reports::export::chrome::ChromeTrace;
 use interregnum_reports::export::shiviz::ShivizLog;
+use interregnum_reports::format_number;
 use interregnum_reports::terminal::{trace_header, trace_line};
 use interregnum_sim::check::Highlight;
 use interregnum_sim::run::outcome::{Outcome, TraceLine};
@@ -17,6 +18,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The most replies that are remembered until their clients receive them.
 const MAX_PENDING_REPLIES: usize = 1 << 16;
+/// Few terminals keep more lines than this.
+const LONG_TRACE_LINES: u64 = 10_000;
 
 /// Prints the trace lines that the options select.
 pub(super) struct TracePrinter<'p> {
@@ -27,6 +30,7 @@ pub(super) struct TracePrinter<'p> {
     names: NodeNames,
     /// The replies that clients have not received yet, by line. True if the reply came from a selected node.
     pending_replies: BTreeMap<u64, bool>,
+    printed_lines: u64,
     chrome: ChromeTrace,
     shiviz: ShivizLog,
     /// Becomes true when standard output can no longer be written, and then ends the run.
@@ -58,6 +62,7 @@ impl<'p> TracePrinter<'p> {
             selected_nodes,
             names: nodes.names,
             pending_replies,
+            printed_lines: 0,
             chrome,
             shiviz,
             is_output_unusable,
@@ -66,6 +71,9 @@ impl<'p> TracePrinter<'p> {
 
     /// Completes the document. Chrome traces end with the faults and other spans of the run, if the run was completed.
     pub(super) fn end(&mut self, outcome: Option<&Outcome>) {
+        if self.args.format == TraceFormat::Human && !self.args.quiet && outcome.is_some() {
+            self.print_advice();
+        }
         if self.args.format != TraceFormat::Chrome {
             return;
         }
@@ -73,6 +81,19 @@ impl<'p> TracePrinter<'p> {
             Some(shown) => self.chrome.end(self.io, &shown),
             None => self.chrome.close(self.io),
         };
+    }
+
+    fn print_advice(&mut self) {
+        if self.printed_lines > LONG_TRACE_LINES {
+            self.io.print_note_line(&format!(
+                "the trace has {} lines; `--node`, `--from` and `--grep` select some, and `--steps` shows only the steps of a failure",
+                format_number(self.printed_lines)
+            ));
+        } else if self.printed_lines == 0 && self.args.grep.is_some() {
+            self.io.print_note_line(
+                "no line matches; `--grep` takes plain text, and is case-sensitive",
+            );
+        }
     }
 
     /// Returns the run with only the selected highlights. With `--grep` or `--quiet` there are none, because highlights
@@ -147,6 +168,10 @@ impl Recorder for TracePrinter<'_> {
         }
         // Programs read the other formats, and expect numbers.
         if self.args.format == TraceFormat::Human {
+            // Such a fact of a real program is only for the checks or the fingerprint.
+            if line.kind == "fact" && line.what.is_empty() {
+                return;
+            }
             line = self.names.in_trace_line(line);
         }
         let fields =
@@ -156,6 +181,7 @@ impl Recorder for TracePrinter<'_> {
         if !fields.any(|field| field.contains(pattern)) {
             return;
         }
+        self.printed_lines += 1;
         let _ = match self.args.format {
             TraceFormat::Human => {
                 self.io.print(&format!("{}\n", trace_line(self.io.style(), &line)));

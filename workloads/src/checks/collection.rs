@@ -302,7 +302,7 @@ impl<C: Collection> Elements<C> {
         let refusal = *self.refusals.get(&element)?;
         let read = self.first_reads.get(&element)?.event;
         let text = format!(
-            "a read returns the {} {element}, although its `{}` was refused",
+            "a read returns the {} {element}, although its `{}` was refused; an uncertain request needs the error code 13",
             C::ELEMENT,
             C::ADD
         );

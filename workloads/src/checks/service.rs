@@ -18,6 +18,7 @@ pub(super) struct Service {
     callers: Callers,
     bound: Span,
     requests: OpenRequests,
+    has_any_result: bool,
     calm_since: Option<TrueTime>,
     /// The types of requests that still lack a result, each with the node that must give it.
     awaited: Vec<(&'static str, Option<NodeId>)>,
@@ -30,6 +31,7 @@ impl Service {
             callers,
             bound,
             requests: OpenRequests::default(),
+            has_any_result: false,
             calm_since: None,
             awaited: Vec::new(),
         }
@@ -59,13 +61,13 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Service {
                 Kind::Lock => vec![("acquire", None)],
             };
         }
-        let Some((exchange, since)) = self.requests.follow(event, view.now()).zip(self.calm_since)
-        else {
-            return;
-        };
+        let Some(exchange) = self.requests.follow(event, view.now()) else { return };
+        let is_result = exchange.reply.is_result_of(exchange.request);
+        self.has_any_result |= is_result;
+        let Some(since) = self.calm_since else { return };
         // Other checks can make the calm phase longer than the bound.
         let is_in_time = exchange.asked_at >= since && view.now().since(since) <= self.bound;
-        if is_in_time && exchange.reply.is_result_of(exchange.request) {
+        if is_in_time && is_result {
             let was_waiting = !self.awaited.is_empty();
             if self.kind == Kind::Lock && exchange.reply.is_refusal() {
                 return;
@@ -97,8 +99,11 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Service {
                 None => format!("no node gives a result for `{name}`"),
             };
             let waited = view.now().since(since).min(self.bound);
-            let mut failure =
-                Failure::new(&SERVED, format!("{lack} in the {waited} after the faults"));
+            let mut text = format!("{lack} in the {waited} after the faults");
+            if !self.has_any_result {
+                text += "; no request of the whole run has had a result";
+            }
+            let mut failure = Failure::new(&SERVED, text);
             failure.nodes = node.iter().copied().collect();
             judge.fail(failure);
         }
