@@ -22,6 +22,11 @@ pub(crate) type Notice = <Process as Machine>::Notice;
 /// The largest error of a clock's rate. `chrony` may change the rate by 83,333 ppm.
 pub(crate) const CLOCK_ERROR: Ppm = Ppm(100_000);
 
+/// The most slots between two snapshots. Up to version 0.1.2, clusters had this interval with any term.
+pub(crate) const MAX_SNAPSHOT_INTERVAL: u64 = 1_000;
+/// The slots in a log just before a snapshot. The number is fixed, so that a log still fits after a change of the term.
+const LOG_SLOTS: u64 = 1_500;
+
 /// The configuration of one node.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Election {
@@ -29,6 +34,7 @@ pub(crate) struct Election {
     /// The number of founders. A client does not use it.
     pub(crate) node_count: u8,
     pub(crate) term: Span,
+    pub(crate) snapshot_interval: u64,
 }
 
 /// Returns the time between two renewals of a session.
@@ -46,6 +52,20 @@ pub(crate) fn heartbeat(term: Span) -> Window {
 /// log takes a disk for hanging. With the default term, it allows 2.8 syncs a second.
 pub(crate) fn idle_sync_interval(term: Span) -> Span {
     term.mul_div_floor(36, 1_000)
+}
+
+/// Returns the number of slots between two snapshots.
+///
+/// After a restart of all nodes, the leader of the log proposes each slot since the last snapshot again. If that keeps it busy
+/// for a heartbeat round, another node takes over and begins the same work, perhaps for ever. So short rounds need few slots.
+pub(crate) fn snapshot_interval(term: Span) -> u64 {
+    let slots = heartbeat(term).min.as_nanos() / Span::micros(250).as_nanos();
+    slots.min(MAX_SNAPSHOT_INTERVAL)
+}
+
+/// Returns the number of slots below a snapshot that stay in the log.
+pub(crate) const fn retained_slots(snapshot_interval: u64) -> u64 {
+    LOG_SLOTS - snapshot_interval
 }
 
 /// Returns the epoch that programs see. The generation is its upper half, so it exceeds all epochs of earlier generations.
@@ -88,12 +108,18 @@ pub(crate) fn encode_expiry(
 }
 
 impl Election {
+    pub(crate) fn new(node: NodeId, node_count: u8, term: Span) -> Self {
+        Self { node, node_count, term, snapshot_interval: snapshot_interval(term) }
+    }
+
     fn config(self) -> Config<CorrectRules> {
         // The host keeps clusters apart, so the log's own number stays the default, as in the simulator.
         let settings = paxos::Settings {
             members: self.node_count,
             heartbeat: heartbeat(self.term),
             stall_rounds: 2,
+            snapshot_interval: self.snapshot_interval,
+            retained: retained_slots(self.snapshot_interval),
             ..paxos::Settings::default()
         };
         let log = paxos::Config::new(paxos::CorrectRules, NodeId(0), settings);
@@ -139,6 +165,14 @@ mod tests {
         let changing = changing.map(|it| encode(&it));
         assert!(fixed.is_none() || fixed == changing, "{bytes:?}");
         fixed.is_some()
+    }
+
+    #[test]
+    fn a_short_term_has_frequent_snapshots_and_room_for_the_log_of_a_long_one() {
+        let log = |seconds| Election::new(NodeId(0), 3, Span::secs(seconds)).config().log;
+        assert_eq!(log(1).settings().snapshot_interval, 100);
+        assert_eq!(log(10).settings().snapshot_interval, MAX_SNAPSHOT_INTERVAL);
+        assert_eq!(log(1).max_log_length(), log(3_600).max_log_length());
     }
 
     proptest! {

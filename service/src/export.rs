@@ -35,22 +35,11 @@ pub(crate) fn export(place: &Place, args: &ExportArgs) -> Outcome {
     }
     let roster = ProgramFile::newest_roster(&cluster)?;
     let mut recordings = read_recordings(&cluster, &roster)?;
-    let mut leaders = Leaders::default();
-    let executed = execute::<RoleName>(
-        &cluster,
-        &recordings,
-        &|node| DiskNumber(roster.nodes[&node].disk),
-        &mut |process, at, machine| leaders.observe(process, at, machine),
-    );
-    if !executed.is_ok_and(|executed| executed == recordings) {
-        return Err(Failure::failed(
-            "the processes behave differently when they are executed again; all starts must be recorded completely, with \
-             one term, one clock and this version",
-        ));
-    }
+    let (snapshot_interval, leaders) = verify(&cluster, &roster, &recordings)?;
     let roles = number_roles(&mut recordings);
     let mut recordings = execute::<RoleId>(
         &cluster,
+        snapshot_interval,
         &recordings,
         &|node| eras::Member::plain(node).disk,
         &mut |_, _, _| {},
@@ -59,7 +48,7 @@ pub(crate) fn export(place: &Place, args: &ExportArgs) -> Outcome {
     let summary = format!("{}{}", leaders.describe(&roster), legend(&roster, &roles));
     write_folder(
         &recordings,
-        &scenario((&cluster, &roster), &recordings, &roles, &summary),
+        &scenario((&cluster, &roster), snapshot_interval, &recordings, &roles, &summary),
         &args.out,
     )?;
     log::result(format!("{summary}\nJudge the recording with:"));
@@ -132,16 +121,48 @@ fn read_recordings(cluster: &Cluster, roster: &Roster) -> Result<Vec<Recording>,
     Ok(recordings)
 }
 
+/// Returns the snapshot interval with which the processes behave as they were recorded, and the leaders of that run. A
+/// recording does not say which version has made it.
+fn verify(
+    cluster: &Cluster,
+    roster: &Roster,
+    recordings: &[Recording],
+) -> Result<(u64, Leaders), Failure> {
+    let present = election::snapshot_interval(cluster.settings.term);
+    for snapshot_interval in BTreeSet::from([present, election::MAX_SNAPSHOT_INTERVAL]) {
+        let mut leaders = Leaders::default();
+        let executed = execute::<RoleName>(
+            cluster,
+            snapshot_interval,
+            recordings,
+            &|node| DiskNumber(roster.nodes[&node].disk),
+            &mut |process, at, machine| leaders.observe(process, at, machine),
+        );
+        if executed.is_ok_and(|executed| executed == recordings) {
+            return Ok((snapshot_interval, leaders));
+        }
+    }
+    Err(Failure::failed(
+        "the processes behave differently when they are executed again; all starts must be recorded completely, with one \
+         term, one clock and this version",
+    ))
+}
+
 fn execute<N: RoleKey + Serialize + DeserializeOwned>(
     cluster: &Cluster,
+    snapshot_interval: u64,
     recordings: &[Recording],
     disk_of: &dyn Fn(NodeId) -> DiskNumber,
     observe: &mut dyn FnMut(ProcessId, LocalTime, &EncodedMachine),
 ) -> Result<Vec<Recording>, Failure> {
     let to_process = |recording: &Recording| {
         let ProcessId { node, part } = recording.process;
-        let election =
-            Election { node, node_count: cluster.founder_count(), term: cluster.settings.term };
+        let election = Election {
+            node,
+            node_count: cluster.founder_count(),
+            term: cluster.settings.term,
+            snapshot_interval,
+        };
         let records = if part == NodePart::MAIN {
             election.initial_records::<N>(disk_of(node))
         } else {
@@ -230,6 +251,7 @@ fn legend(roster: &Roster, roles: &[RoleName]) -> String {
 /// Returns a scenario from which the simulator derives the configuration that [`Election`] has.
 fn scenario(
     (cluster, roster): (&Cluster, &Roster),
+    snapshot_interval: u64,
     recordings: &[Recording],
     roles: &[RoleName],
     summary: &str,
@@ -257,6 +279,8 @@ fn scenario(
             "log": {
                 "heartbeat": { "min": time(heartbeat(term).min), "max": time(heartbeat(term).max) },
                 "clock_rate_bound_ppm": CLOCK_ERROR.0,
+                "snapshot_every": snapshot_interval,
+                "retained": election::retained_slots(snapshot_interval),
             },
         },
         "workload": workload,

@@ -281,8 +281,7 @@ pub(crate) fn create_node(cluster: &Cluster, name: &str, node: NodeId) -> Result
         // It may have joined an earlier generation.
         let _ = fs::remove_file(cluster.joined_file(name));
     }
-    let election =
-        Election { node, node_count: cluster.founder_count(), term: cluster.settings.term };
+    let election = Election::new(node, cluster.founder_count(), cluster.settings.term);
     let records = election.initial_records::<RoleName>(DiskNumber(random_number()?));
     Ok(DataFolder::create(&cluster.log_folder(name), cluster.identity(node), &records)?)
 }

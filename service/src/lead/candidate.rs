@@ -43,7 +43,7 @@ impl Candidate {
     ) -> Result<Self, Failure> {
         let Welcome { node, node_count, term, ticket, .. } = welcome;
         let start = |recording_limit| {
-            let machine = Election { node, node_count, term }.machine::<RoleName>();
+            let machine = Election::new(node, node_count, term).machine::<RoleName>();
             let process = (ProcessId { node, part: ticket.part }, ticket.life);
             LocalProcess::start(machine, process, &welcome.recording_folder, recording_limit)
         };

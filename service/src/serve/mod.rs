@@ -69,8 +69,7 @@ pub(crate) fn serve(place: &Place, args: &ServeArgs) -> Outcome {
     let folder = start::open_data(&cluster, &own)?.with_synced_count();
     let node = folder.identity().process.node;
     let life = folder.life();
-    let election =
-        Election { node, node_count: cluster.founder_count(), term: cluster.settings.term };
+    let election = Election::new(node, cluster.founder_count(), cluster.settings.term);
     let settings = ClusterSettings {
         processes: [(ProcessId::main(node), address)].into(),
         keys: keys.clone(),
