@@ -28,6 +28,8 @@ pub struct Cache {
     synced_files: BTreeMap<FileId, u64>,
     /// The first serial number of the life that has crashed.
     first_serial: Option<u64>,
+    /// The regular files that the recovery keeps even if no path leads to them.
+    compared_files: BTreeSet<FileId>,
 }
 
 impl Cache {
@@ -35,6 +37,14 @@ impl Cache {
     /// which both allow.
     pub fn of_unknown_crash() -> Self {
         Self { first_serial: Some(0), ..Self::default() }
+    }
+
+    /// Returns the cache with which to recover the first store of [`losses`](crate::losses). A power failure can bring back a
+    /// removed file without all its data, so that store keeps each file which `after` has.
+    #[must_use]
+    pub fn for_comparison_with(&self, after: &Store) -> Self {
+        let regular = after.inodes.iter().filter(|(_, it)| it.attributes.kind == Kind::Regular);
+        Self { compared_files: regular.map(|(file, _)| *file).collect(), ..self.clone() }
     }
 }
 
@@ -192,7 +202,7 @@ impl FirstFiles {
         store.last_serial = era << SERIAL_BITS;
         let slots = store.read_slots(image, cache);
         store.replay_journal(&slots);
-        let has_dropped_name = store.drop_unreachable();
+        let has_dropped_name = store.drop_unreachable(&cache.compared_files);
         store.separate_numbers();
         store.read_contents(&slots, seed);
         if has_dropped_name {
@@ -268,6 +278,7 @@ impl Store {
                 .collect(),
             synced_files: self.disk.synced_files.clone(),
             first_serial: Some(self.last_serial >> SERIAL_BITS << SERIAL_BITS),
+            compared_files: BTreeSet::new(),
         }
     }
 
@@ -371,7 +382,7 @@ impl Store {
     }
 
     /// Keeps the files to which a path leads, and counts their names anew. Returns true if a folder had two names.
-    fn drop_unreachable(&mut self) -> bool {
+    fn drop_unreachable(&mut self, exceptions: &BTreeSet<FileId>) -> bool {
         let mut has_dropped_name = false;
         let mut all = std::mem::take(&mut self.inodes);
         self.inodes.extend(all.remove_entry(&FileId::ROOT));
@@ -405,6 +416,7 @@ impl Store {
                 self.name_count += 1;
             }
         }
+        self.inodes.extend(all.into_iter().filter(|(file, _)| exceptions.contains(file)));
         has_dropped_name
     }
 

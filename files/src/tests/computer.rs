@@ -106,12 +106,16 @@ impl Computer {
         }
     }
 
-    fn next_life(&self, cache: &Cache) -> Store {
+    fn image_with_unsynced(&self) -> DiskImage<Record> {
         let mut image = self.durable.clone();
         for change in &self.unsynced {
             change.apply_to(&mut image);
         }
-        boot(self.store.level, &image, cache, Life(self.life.0 + 1))
+        image
+    }
+
+    fn next_life(&self, cache: &Cache) -> Store {
+        boot(self.store.level, &self.image_with_unsynced(), cache, Life(self.life.0 + 1))
     }
 
     pub(super) fn crash(&mut self) {
@@ -136,7 +140,8 @@ impl Computer {
 
     pub(super) fn lose_power(&mut self) -> Vec<Loss> {
         self.settle();
-        let before = self.next_life(&self.store.cache());
+        let image = self.image_with_unsynced();
+        let cache = self.store.cache();
         let kept_quarters = self.below(5);
         let changes = std::mem::take(&mut self.unsynced);
         let records: Vec<_> = changes.iter().map(Change::record).collect();
@@ -149,6 +154,8 @@ impl Computer {
         }
         self.store = self.next_life(&Cache::default());
         self.life.0 += 1;
+        let cache = cache.for_comparison_with(&self.store);
+        let before = boot(self.store.level, &image, &cache, self.life);
         losses(&before, &self.store, "")
     }
 

@@ -49,6 +49,20 @@ fn lost_data_is_described_by_its_place() {
 }
 
 #[test]
+fn a_replaced_file_that_comes_back_shows_its_losses() {
+    let replace = |computer: &mut Computer| {
+        computer.sync("new");
+        computer.write("first", 0, &[1]);
+        computer.rename("new", "first");
+    };
+    let expected = [
+        (Rule::Names, "the rename of `new` to `first` is undone"),
+        (Rule::Overwrites, "`first` loses the writes to the sector at byte 0"),
+    ];
+    assert_loses(Level::Linux, replace, &expected);
+}
+
+#[test]
 fn a_rename_without_its_data_and_a_failed_sync_have_rules_of_their_own() {
     let rename = |computer: &mut Computer| {
         computer.sync("new");

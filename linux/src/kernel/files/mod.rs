@@ -100,8 +100,9 @@ impl Layout {
         leftovers: &Leftovers,
         life: Life,
     ) -> Result<Vec<Loss>, String> {
-        let before = self.build()?.0.recover(before, &leftovers.cache, life, 0)?;
         let after = self.build()?.0.recover(after, &Cache::default(), life, 0)?;
+        let cache = leftovers.cache.for_comparison_with(&after);
+        let before = self.build()?.0.recover(before, &cache, life, 0)?;
         Ok(losses(&before, &after, HOME))
     }
 }
