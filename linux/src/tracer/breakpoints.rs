@@ -84,7 +84,7 @@ impl Tracee {
     }
 
     /// It fails only if the process is lost, which the next resumption reports.
-    fn patch(&self, address: u64, byte: u8) {
+    pub(super) fn patch(&self, address: u64, byte: u8) {
         if let Some(mut code) = self.code_at(address) {
             code[0] = byte;
             _ = ptrace::write(self.thread, word(address) as AddressType, i64::from_le_bytes(code));

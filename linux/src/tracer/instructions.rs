@@ -1,5 +1,6 @@
 //! The instructions whose results differ between runs. They trap, and the tracer gives their results.
 
+use super::random_device::{CPUID, REPLACED_CPUID};
 use super::raw;
 use super::thread::{Event, Lost, Tracee};
 
@@ -20,7 +21,7 @@ impl Tracee {
         if info.signal == libc::SIGSEGV && info.code == libc::SI_KERNEL {
             let address = super::word(self.registers.rip);
             match self.memory().read::<[u8; 2]>(address) {
-                Ok([0x0f, 0xa2]) => {
+                Ok(CPUID | REPLACED_CPUID) => {
                     self.finish_cpuid();
                     return Ok(None);
                 }

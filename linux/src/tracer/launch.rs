@@ -130,7 +130,7 @@ impl Tracee {
         self.require(Sysno::close, &[0])?;
         self.put_scratch(&[0; 8])?;
         self.require(Sysno::rt_sigprocmask, &[flags(SIG_SETMASK), SCRATCH_ADDRESS, 0, 8])?;
-        // Not all processors can trap `cpuid`. On the others, a program that finds and uses `rdrand` does not repeat.
+        // Not all processors can trap `cpuid`. On the others, only `libstdc++` is kept from finding `rdrand`.
         _ = self.inject(Sysno::arch_prctl, &[ARCH_SET_CPUID, 0])?;
         self.start_ticks()?;
         let instructions = filter.instructions();

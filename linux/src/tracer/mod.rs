@@ -14,6 +14,7 @@ mod pinning;
 mod points;
 mod process;
 mod processor;
+mod random_device;
 mod raw;
 mod signal;
 mod spin;

@@ -297,6 +297,14 @@ impl Tracee {
         arguments[4] = descriptor;
         let result = self.inject(Sysno::mmap, &arguments)?;
         self.require(Sysno::close, &[descriptor])?;
+        let [_, length, protection, sharing, _, offset] = arguments;
+        if let Ok(address) = result
+            && protection & super::flags(libc::PROT_EXEC) != 0
+            && sharing & super::flags(libc::MAP_SHARED) == 0
+        {
+            let part = offset as u64..offset.saturating_add(length) as u64;
+            self.hide_hardware_randomness(file, part, address as u64);
+        }
         Ok(result)
     }
 }

@@ -17,7 +17,7 @@ pub static REPEATABLE: Property = Property::invariant(
     "one seed always gives the same run",
     "a process depends only on its configuration, its inputs and its context; common causes of a difference are a \
      `static` that keeps a value from other runs, also in a dependency; the order of a hash map; a random generator \
-     that the run does not seed, as `fastrand` takes its seed from the thread's id; and a real clock",
+     that the run does not seed, as `fastrand` takes its seed from the thread's id; the instruction `rdrand`; and a real clock",
 );
 
 /// The property that real programs start, and go on running.
