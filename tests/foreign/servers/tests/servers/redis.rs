@@ -31,10 +31,19 @@ sentinel down-after-milliseconds main 1000
 sentinel failover-timeout main 3000
 ";
 
+/// A power failure can leave zeros in place of the last, unacknowledged write. Redis then refuses to start, and asks the operator
+/// for this repair.
+const REPAIR_AND_START: &str = r"
+if grep --quiet --no-messages --text --perl-regexp '\x00' appendonlydir/*.incr.aof; then
+    echo y | redis-check-aof --fix appendonlydir/appendonly.aof.manifest
+fi
+exec redis-server redis.conf
+";
+
 fn server(index: u8) -> Program {
     let role = if index == 0 { "" } else { "replicaof {address of db-0} 6379" };
-    Program::new("redis-server")
-        .arg("redis.conf")
+    Program::new("sh")
+        .args(["-c", REPAIR_AND_START])
         .file("redis.conf", format!("{SERVER}{role}\n"))
         .ready_when_prints("Ready to accept connections")
 }

@@ -97,10 +97,12 @@ fn loses_no_write_and_serves_after_the_faults() {
 #[test]
 fn cannot_start_with_an_empty_log() {
     let mut scenario = None;
-    let test = simulation_with(Program::new("java"));
+    let before_first_sync = Fault::power_loss(Target::All).before("sync").on_files("log.*");
+    let fault = before_first_sync.lasting(Span::millis(10));
+    let test = simulation_with(Program::new("java")).faults([fault]).lasting(Span::secs(2));
     let system = register(test.scenario(|own| scenario = Some(own.clone())));
     let prepared = system.prepare(&scenario.unwrap()).unwrap();
-    let violation = (0..200).find_map(|seed| prepared.run(seed).violation);
+    let violation = (0..20).find_map(|seed| prepared.run(seed).violation);
     let what = violation.expect("no seed has failed").what;
     assert!(what.contains("FileTxnLog$FileTxnIterator.init"), "{what}");
 }
