@@ -11,13 +11,15 @@ use crate::run::outcome::TraceLine;
 use crate::run::plan::time_until_calm;
 use crate::run::trace::Recorder;
 use crate::run::traced::TracedFault;
-use crate::scenario::{NamedKind, Scenario};
+use crate::scenario::{ChaosKind, Fault, NamedKind, Scenario};
 use crate::system::NodeKind;
 use interregnum_core::{Fingerprint, Span};
 use serde_json::Value;
 
 /// The number of times that each candidate is tried.
 const ATTEMPTS: u64 = 6;
+/// The number of cuts of links that are each tried in place of all faults.
+const MAX_LONG_CUTS: usize = 4;
 /// Each further attempt is later by this time. It is no multiple of a usual timer.
 const DELAY_STEP: Span = Span::millis(37);
 
@@ -47,12 +49,18 @@ impl Search<'_> {
             candidates.extend((0..ATTEMPTS / 2).map(|attempt| delayed(&candidate, attempt)));
         }
         best = self.try_in_order(&candidates, &best, 1).map_or(best, |(_, found)| found);
-        best =
-            self.try_in_order(&with_only_rests(&best), &best, 1).map_or(best, |(_, found)| found);
+        let rests = with_only_rests(&best.scenario);
+        best = self.try_in_order(&rests, &best, 1).map_or(best, |(_, found)| found);
+        // The first round may remove a cut that is too short to matter.
+        let cuts = with_only_a_cut(&best.scenario);
         let mut idle_rounds = 0;
         while idle_rounds < ATTEMPTS && !best.scenario.faults.is_empty() && !self.is_over() {
             let count = best.scenario.faults.len();
             best = self.drop_faults(best, &|candidate| delayed(&candidate, idle_rounds));
+            let is_first_round = idle_rounds == 0;
+            if is_first_round && best.scenario.faults.len() > 2 {
+                best = self.try_in_order(&cuts, &best, 1).map_or(best, |(_, found)| found);
+            }
             if best.scenario.faults.len() < count {
                 best = self.drop_idle_faults(best);
                 idle_rounds = 0;
@@ -93,24 +101,38 @@ impl Search<'_> {
     }
 }
 
-/// Returns scenarios in which one fault of rests takes the time of all faults. A race often needs no other fault, but any change
-/// loses its moment. With the same places for a longer time, it gets many new chances.
-fn with_only_rests(run: &FailingRun) -> Vec<Scenario> {
-    let faults = &run.scenario.faults;
-    let [first, _, ..] = faults.as_slice() else { return Vec::new() };
-    let length = time_until_calm(&run.scenario) - first.at.0;
+/// Returns scenarios with only one long fault of rests. A race often needs no other fault, but any change loses its moment. With
+/// the same places for a longer time, it gets many new chances.
+fn with_only_rests(scenario: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     // The latest rests are most likely the cause.
     let mut attempts = 2 * ATTEMPTS;
-    for fault in faults.iter().rev() {
-        if fault.named_kind() == Some(NamedKind::ThreadRests) {
-            let rests = fault.clone().at(first.at.0).lasting(length);
-            let scenario = Scenario { faults: vec![rests], ..run.scenario.clone() };
-            candidates.extend((0..attempts).map(|attempt| delayed(&scenario, attempt)));
+    for fault in scenario.faults.iter().rev() {
+        if scenario.faults.len() > 1 && fault.named_kind() == Some(NamedKind::ThreadRests) {
+            let alone = with_one_long_fault(scenario, fault);
+            candidates.extend((0..attempts).map(|attempt| delayed(&alone, attempt)));
             attempts /= 3;
         }
     }
     candidates
+}
+
+/// Returns scenarios with only one long cut of links. Several short faults may together do what such a cut does alone, such as
+/// to start a failover, and then none of them can be removed.
+fn with_only_a_cut(scenario: &Scenario) -> Vec<Scenario> {
+    let cuts_links = |fault: &&Fault| {
+        use ChaosKind::{Clog, Loss, Partition};
+        fault.named_kind().is_none() && matches!(fault.chaos_kind(), Some(Partition | Loss | Clog))
+    };
+    let latest_cuts = scenario.faults.iter().rev().filter(cuts_links).take(MAX_LONG_CUTS);
+    latest_cuts.map(|fault| with_one_long_fault(scenario, fault)).collect()
+}
+
+/// Returns the scenario in which one of its faults takes the time of all.
+fn with_one_long_fault(scenario: &Scenario, fault: &Fault) -> Scenario {
+    let start = scenario.faults[0].at.0;
+    let long = fault.clone().at(start).lasting(time_until_calm(scenario) - start);
+    Scenario { faults: vec![long], ..scenario.clone() }
 }
 
 fn delayed(scenario: &Scenario, attempt: u64) -> Scenario {
