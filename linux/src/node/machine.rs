@@ -668,7 +668,8 @@ impl Process {
             with_run(|run| run.exit_count += 1);
         }
         if !has_obeyed && !has_finished && !self.may_stop() {
-            if !self.is_ready {
+            // A new version may need what the old one could do without.
+            if !self.is_ready && !with_run(|run| run.has_upgrade) {
                 let harmless = with_history(self.node(), |it| it.harmless_shortfalls.clone());
                 self.kernel.shortfalls.forget(&harmless);
             }

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::ops::Range;
 use std::os::fd::AsRawFd;
-use std::path::PathBuf;
+use std::os::unix::fs::MetadataExt;
 use std::sync::{LazyLock, Mutex, PoisonError};
 
 pub(super) const CPUID: [u8; 2] = [0x0f, 0xa2];
@@ -20,7 +20,10 @@ pub(super) const REPLACED_CPUID: [u8; 2] = [0x0f, 0x06];
 
 static CAN_TRAP: LazyLock<bool> = LazyLock::new(raw::can_trap_cpuid);
 /// The offsets of `cpuid` in each copy of the library that this process has met.
-static KNOWN_OFFSETS: Mutex<BTreeMap<PathBuf, Vec<u64>>> = Mutex::new(BTreeMap::new());
+static KNOWN_OFFSETS: Mutex<BTreeMap<FileVersion, Vec<u64>>> = Mutex::new(BTreeMap::new());
+
+/// The device, the inode, and the time of the last change.
+type FileVersion = (u64, u64, i64);
 
 impl Tracee {
     /// Takes a part of a file that has just been mapped as private code at `address`.
@@ -28,14 +31,17 @@ impl Tracee {
         if *CAN_TRAP {
             return;
         }
-        let Ok(path) = fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd())) else { return };
+        // An upgrade may have put another file at the library's path.
+        let link = format!("/proc/self/fd/{}", file.as_raw_fd());
+        let Ok(path) = fs::read_link(&link) else { return };
         if !path.file_name().unwrap_or_default().as_encoded_bytes().starts_with(b"libstdc++") {
             return;
         }
+        let Ok(metadata) = file.metadata() else { return };
         let mut known = KNOWN_OFFSETS.lock().unwrap_or_else(PoisonError::into_inner);
         let offsets = known
-            .entry(path)
-            .or_insert_with_key(|path| offsets_of_cpuid(&fs::read(path).unwrap_or_default()));
+            .entry((metadata.dev(), metadata.ino(), metadata.ctime()))
+            .or_insert_with(|| offsets_of_cpuid(&fs::read(&link).unwrap_or_default()));
         for offset in offsets.iter().filter(|offset| part.contains(offset)) {
             self.patch(address + (offset - part.start) + 1, REPLACED_CPUID[1]);
         }

@@ -302,7 +302,8 @@ impl<C: Collection> Elements<C> {
         let refusal = *self.refusals.get(&element)?;
         let read = self.first_reads.get(&element)?.event;
         let text = format!(
-            "a read returns the {} {element}, although its `{}` was refused; an uncertain request needs the error code 13",
+            "a read returns the {} {element}, although its `{}` was refused; if that request may have had an effect, its \
+             error code must be 13",
             C::ELEMENT,
             C::ADD
         );

@@ -130,7 +130,7 @@ fn with_only_a_cut(scenario: &Scenario) -> Vec<Scenario> {
 
 /// Returns the scenario in which one of its faults takes the time of all.
 fn with_one_long_fault(scenario: &Scenario, fault: &Fault) -> Scenario {
-    let start = scenario.faults[0].at.0;
+    let start = steps::starts(scenario).fold(fault.at.0, Span::min);
     let long = fault.clone().at(start).lasting(time_until_calm(scenario) - start);
     Scenario { faults: vec![long], ..scenario.clone() }
 }
