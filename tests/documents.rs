@@ -132,7 +132,7 @@ fn the_four_uses_in_the_readme_work() {
         let folder = tempfile::tempdir().unwrap();
         let mut command = Command::new(env!("CARGO_BIN_EXE_interregnum"));
         for word in arguments.trim_end_matches("` |").split(' ') {
-            if word.starts_with("scenarios/") || word.starts_with("docs/") {
+            if word.starts_with("scenarios/") {
                 let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(word);
                 assert!(path.exists(), "{word}");
                 command.arg(path);
@@ -144,9 +144,13 @@ fn the_four_uses_in_the_readme_work() {
         if arguments.starts_with("fuzz ") {
             command.arg("--help");
         }
-        exit_codes.push(command.current_dir(&folder).output().unwrap().status.code().unwrap());
+        let output = command.current_dir(&folder).output().unwrap();
+        exit_codes.push(output.status.code().unwrap());
+        let shows_bug = String::from_utf8(output.stdout).unwrap().contains("Steps (✘ evidence");
+        assert_eq!(shows_bug, arguments.starts_with("replay "), "{arguments}");
     }
-    assert_eq!(exit_codes, [0, 1, 0, 0]);
+    // The scenario of a planted bug expects its failure.
+    assert_eq!(exit_codes, [0; 4]);
 }
 
 #[test]
