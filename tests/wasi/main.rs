@@ -175,7 +175,7 @@ fn each_misbehaviour_fails_with_its_reason() {
         ("22", "lin-kv", "gave OtherValue"),
         ("20", "echo", "gives no result for `echo`"),
         ("11", "lin-kv", "no node gives a result for `read`"),
-        ("n1-hangs", "broadcast", "n1 gives no result for `broadcast`"),
+        ("n1-hangs", "echo", "n1 gives no result for `echo`"),
         ("yield", "echo", "only yields"),
     ] {
         let output =
