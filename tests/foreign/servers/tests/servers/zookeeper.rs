@@ -25,9 +25,21 @@ admin.enableServer=false
 {each db \n:server.{number}={host}:2888:3888}
 ";
 
-/// If the power fails before the first sync of a new log, the file can be empty, and ZooKeeper 3.8.0 then never starts again.
-/// That is the known defect ZOOKEEPER-2332. This script removes such a file, as the fix of that defect does.
-const REMOVE_EMPTY_LOGS: &str = r#"find data -name 'log.*' -empty -delete && exec java "$@""#;
+/// This script repairs two states that a power failure can leave, and with which ZooKeeper 3.8.0 never starts again:
+///
+/// - A new log is empty. That is the known defect ZOOKEEPER-2332, whose fix also removes such a file.
+/// - The unsynced renames of both epoch files are undone. ZooKeeper repeats only that of `currentEpoch`, and then exits because
+///   the accepted epoch is less than the current one.
+const REPAIR_AND_START: &str = r#"
+set -e
+find data -name 'log.*' -empty -delete
+epoch=data/version-2/acceptedEpoch
+if grep -sqxE '[0-9]+' $epoch.tmp; then
+    sync $epoch.tmp
+    mv $epoch.tmp $epoch
+fi
+exec java "$@"
+"#;
 
 /// `java` is the program that receives the arguments of the virtual machine.
 fn zookeeper(java: Program) -> Program {
@@ -72,7 +84,7 @@ async fn client(node: Node<(), (), Reply>) {
 type Test = Simulation<Mixed<Tokio<(), (), Reply>>>;
 
 pub(crate) fn simulation() -> Test {
-    simulation_with(Program::new("sh").args(["-c", REMOVE_EMPTY_LOGS, "sh"]))
+    simulation_with(Program::new("sh").args(["-c", REPAIR_AND_START, "sh"]))
 }
 
 fn simulation_with(java: Program) -> Test {
