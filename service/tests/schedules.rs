@@ -283,3 +283,20 @@ fn the_255th_program_of_a_node_is_refused() {
     let lead = ["lead", ROLE, "--timeout", "200ms", "--", "true"];
     wait_for("a free number", || (cluster.run(0, &lead).status.code() == Some(75)).then_some(()));
 }
+
+/// Only the child that becomes the program calls `getppid`. While it is delayed, `regent lead` renews the term.
+#[test]
+#[ignore = "needs strace"]
+fn lead_stands_again_if_the_start_of_its_program_outlasts_a_term() {
+    let cluster = Cluster::start("2s");
+    let strace = "strace -D -f --seccomp-bpf -e trace=getppid -e inject=getppid:delay_enter=3s";
+    let mut words = Vec::from_iter(strace.split(' '));
+    words.extend([REGENT, "lead", ROLE, "--", "echo", "the program runs"]);
+    let _lead = cluster.spawn_program(0, &words, "late.log");
+    wait_for("a new epoch after a late start", || {
+        let log = cluster.read("late.log");
+        let (_, later) = log.split_once("stopped, because its start took too long")?;
+        later.contains("node a leads in epoch").then_some(())
+    });
+    assert!(!cluster.read("late.log").contains("the program runs"));
+}

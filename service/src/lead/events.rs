@@ -1,10 +1,12 @@
 //! The threads that wait for the service and for signals. They turn both into events for the main loop.
 
+use super::launch::TOO_LATE;
 use crate::exit::Failure;
 use crate::procfs;
 use crate::protocol::Response;
 use crate::socket::{self, LocalService, RETRY_INTERVAL, Sender};
 use nix::sys::signal::Signal;
+use nix::unistd::Pid;
 use signal_hook::consts::{SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
 use signal_hook::iterator::SignalsInfo;
 use signal_hook::iterator::exfiltrator::WithOrigin;
@@ -20,6 +22,8 @@ pub(super) enum Event {
     Disconnected,
     /// An attempt to connect has failed.
     Unreachable(io::Error),
+    /// This process says that it is too late to start the program.
+    LateLaunch(Pid),
     /// A terminal sends its signals to the whole process group.
     Signal {
         signal: Signal,
@@ -32,14 +36,19 @@ pub(super) fn start(service: &LocalService) -> Result<Receiver<Event>, Failure> 
     // With a handler here, the program would not inherit that a signal is ignored.
     let passed_on = [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2];
     let handled = passed_on.into_iter().filter(|signal| !procfs::is_ignored(*signal));
-    let mut signals =
-        SignalsInfo::<WithOrigin>::new(handled.chain([SIGCHLD])).map_err(Failure::failed)?;
+    let mut signals = SignalsInfo::<WithOrigin>::new(handled.chain([SIGCHLD, TOO_LATE as i32]))
+        .map_err(Failure::failed)?;
     let signal_sender = sender.clone();
     thread::spawn(move || {
         for origin in &mut signals {
             let Ok(signal) = Signal::try_from(origin.signal) else { continue };
             let is_from_terminal = origin.cause == Cause::Kernel && signal != Signal::SIGHUP;
-            let _ = signal_sender.send(Event::Signal { signal, is_from_terminal });
+            let event = match (signal, origin.process) {
+                (TOO_LATE, Some(process)) => Event::LateLaunch(Pid::from_raw(process.pid)),
+                (TOO_LATE, None) => continue,
+                _ => Event::Signal { signal, is_from_terminal },
+            };
+            let _ = signal_sender.send(event);
         }
     });
     let path = service.path.clone();

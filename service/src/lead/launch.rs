@@ -6,13 +6,22 @@ use crate::protocol::{Request, Response, Ticket};
 use crate::socket::{self, RETRY_INTERVAL};
 use interregnum_core::LocalTime;
 use interregnum_host::now;
-use nix::sys::signal::Signal;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use serde::{Deserialize, Serialize};
 use std::io::ErrorKind;
 use std::os::unix::process::{CommandExt as _, parent_id};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::thread;
+use std::time::Duration;
+
+/// The child sends this signal to its parent if it is too late to start the program. An exit code would be taken for the
+/// program's own, and would end `regent lead`.
+pub(super) const TOO_LATE: Signal = Signal::SIGURG;
+
+/// After that signal, the child waits this long to be stopped.
+const STOP_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// The first argument of the child.
 #[derive(Serialize, Deserialize)]
@@ -34,12 +43,16 @@ pub(crate) fn launch(args: &LaunchArgs) -> Outcome {
     if parent_id() != order.parent {
         return Err(not_started("`regent lead` has ended"));
     }
-    if let Some((socket, ticket)) = &order.cgroup {
-        enter_cgroup(socket, *ticket, order.kill_at).map_err(|reason| not_started(&reason))?;
-    }
+    let entry = match &order.cgroup {
+        Some((socket, ticket)) => enter_cgroup(socket, *ticket, order.kill_at),
+        None => Ok(()),
+    };
     if order.kill_at <= now() {
+        kill(Pid::from_raw(order.parent.cast_signed()), TOO_LATE).map_err(Failure::failed)?;
+        thread::sleep(STOP_TIMEOUT);
         return Err(not_started("its term is over"));
     }
+    entry.map_err(|reason| not_started(&reason))?;
     let (program, arguments) =
         args.program.split_first().ok_or(Failure::usage("expected a program"))?;
     let error = Command::new(program).args(arguments).exec();

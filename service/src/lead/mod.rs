@@ -169,6 +169,11 @@ impl Lead<'_> {
                 }
             }
             Event::Response(response) => self.on_response(*response),
+            Event::LateLaunch(sender) => {
+                if let Some(program) = &mut self.program {
+                    program.on_late_launch(sender);
+                }
+            }
             Event::Signal { signal, is_from_terminal } => self.on_signal(signal, is_from_terminal),
         }
     }

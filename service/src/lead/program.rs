@@ -29,6 +29,7 @@ pub(super) enum Stop {
     Drained,
     Forgotten,
     Unguarded,
+    LateLaunch,
 }
 
 impl fmt::Display for Stop {
@@ -40,6 +41,7 @@ impl fmt::Display for Stop {
             Self::Drained => "the node is drained",
             Self::Forgotten => "the service no longer knows it",
             Self::Unguarded => "its guard cannot be started",
+            Self::LateLaunch => "its start took too long",
         })
     }
 }
@@ -167,6 +169,13 @@ impl Program {
             self.asked_to_end = self.asked_to_end.max(Some(reach));
             // A stopped program would never see the request to end. In a group of its own, it stops if it reads the terminal.
             let _ = self.main.map(|main| kill(main, Signal::SIGCONT));
+        }
+    }
+
+    /// The signal may also come from an earlier child, or from any other process.
+    pub(super) fn on_late_launch(&mut self, sender: Pid) {
+        if self.main == Some(sender) {
+            self.stop(Stop::LateLaunch);
         }
     }
 
