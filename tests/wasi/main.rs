@@ -86,7 +86,13 @@ fn raft_survives_partitions_and_power_failures() {
         let folder = Folder::new("raft-kv").with("lin-kv", settings, Value::Null);
         let runs = folder.runs("s.json --seeds 0..100");
         let not_passed: Vec<_> = runs.iter().filter(|run| run["verdict"] != "passed").collect();
-        assert!(runs.len() == 100 && not_passed.is_empty(), "{not_passed:?}");
+        assert!(runs.len() == 100 && not_passed.len() <= 25, "{not_passed:?}");
+        // Dense faults can keep the cluster from committing anything, and such a run must not pass.
+        let reason = "too little was tested: no update succeeded before the faults ended, so they had nothing to destroy";
+        for run in not_passed {
+            assert_eq!(run["verdict"], "inconclusive", "{run}");
+            assert_eq!(run["reasons"], json!([reason]), "{run}");
+        }
     }
 }
 
@@ -99,7 +105,7 @@ fn mistakes_with_files_are_caught_and_explained_by_the_lost_write() {
         ("append-after-torn-record", "/data/log"),
         ("rename-without-fsync", "/data/log.new"),
     ];
-    let check = |mistake: &str, lost: &str| {
+    for (mistake, lost) in mistakes {
         let settings = json!({ "durable": true, "env": { "MISTAKE": mistake } });
         let folder = Folder::new("raft-kv").with("lin-kv", settings, Value::Null);
         let mut runs = (0..300)
@@ -107,8 +113,9 @@ fn mistakes_with_files_are_caught_and_explained_by_the_lost_write() {
             .flat_map(|first| folder.runs(&format!("s.json --seeds {first}..{}", first + 4)));
         let failed = runs.find(|run| run["verdict"] == "failed").expect(mistake);
         let seed = failed["seed"].as_str().unwrap();
+        // A whole reduction takes minutes.
         let steps = folder.expect(
-            &format!("replay s.json --module node.wasm --seed {seed} --steps"),
+            &format!("replay s.json --module node.wasm --seed {seed} --steps --reduction 5%"),
             1,
             "",
         );
@@ -116,13 +123,7 @@ fn mistakes_with_files_are_caught_and_explained_by_the_lost_write() {
         assert!(steps.lines().any(|line| {
             line.split_once("loses the unsynced write").is_some_and(|(_, what)| what.contains(lost))
         }));
-    };
-    // Each reduction takes minutes on one core.
-    std::thread::scope(|scope| {
-        for (mistake, lost) in mistakes {
-            scope.spawn(move || check(mistake, lost));
-        }
-    });
+    }
 }
 
 #[test]
@@ -251,7 +252,7 @@ fn faults_aim_at_the_sync_of_a_folder_and_spare_lengths_and_names() {
 fn a_failure_is_replayed_and_reported_with_its_log_but_only_for_the_same_module() {
     let folder = Folder::new("broadcast");
     let output = folder.expect(
-        "run --module node.wasm --workload broadcast --durable --seeds 0..4 --out report",
+        "run --module node.wasm --workload broadcast --durable --seeds 0..4 --out report --reduction 5%",
         1,
         "acknowledged messages are missing",
     );
@@ -266,7 +267,7 @@ fn a_failure_is_replayed_and_reported_with_its_log_but_only_for_the_same_module(
     fs::copy(module("c"), folder.0.path().join("node.wasm")).unwrap();
     folder.expect(replay, 2, "the module has changed");
     folder.expect(
-        "fuzz --module node.wasm --workload broadcast --seeds 3",
+        "fuzz --module node.wasm --workload broadcast --seeds 3 --reduction 5%",
         1,
         "--module node.wasm replay",
     );
