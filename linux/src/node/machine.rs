@@ -27,6 +27,7 @@ use interregnum_workloads::{Reply, Request};
 use std::collections::BTreeSet;
 use std::fmt::{self, Debug};
 use std::num::NonZeroU32;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
 
 /// The default of the time within which each program must be ready, from the start of a run and from the end of its faults.
@@ -70,6 +71,10 @@ pub struct Process {
     /// The processor time of the own instructions of its processes, as far as the run has counted it.
     counted_user_time: Span,
 }
+
+// Programs for earlier releases may rely on both traits, whatever the private fields contain.
+impl UnwindSafe for Process {}
+impl RefUnwindSafe for Process {}
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Phase {
