@@ -291,12 +291,10 @@ fn lead_stands_again_if_the_start_of_its_program_outlasts_a_term() {
     let cluster = Cluster::start("2s");
     let strace = "strace -D -f --seccomp-bpf -e trace=getppid -e inject=getppid:delay_enter=3s";
     let mut words = Vec::from_iter(strace.split(' '));
-    words.extend([REGENT, "lead", ROLE, "--", "echo", "the program runs"]);
-    let _lead = cluster.spawn_program(0, &words, "late.log");
-    wait_for("a new epoch after a late start", || {
-        let log = cluster.read("late.log");
-        let (_, later) = log.split_once("stopped, because its start took too long")?;
-        later.contains("node a leads in epoch").then_some(())
-    });
-    assert!(!cluster.read("late.log").contains("the program runs"));
+    words.extend([REGENT, "lead", ROLE, "--timeout", "10s", "--", "echo", "the program runs"]);
+    let exit_code = cluster.spawn_program(0, &words, "late.log").exit_code();
+    let log = cluster.read("late.log");
+    let (_, later) = log.split_once("stopped, because its start took too long").expect(&log);
+    assert!(later.contains("node a leads in epoch") && !log.contains("the program runs"), "{log}");
+    assert_eq!(exit_code, Some(75));
 }

@@ -5,7 +5,7 @@ use crate::exit::Failure;
 use crate::procfs;
 use crate::protocol::Response;
 use crate::socket::{self, LocalService, RETRY_INTERVAL, Sender};
-use nix::sys::signal::Signal;
+use nix::sys::signal::{SigSet, Signal};
 use nix::unistd::Pid;
 use signal_hook::consts::{SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
 use signal_hook::iterator::SignalsInfo;
@@ -22,7 +22,7 @@ pub(super) enum Event {
     Disconnected,
     /// An attempt to connect has failed.
     Unreachable(io::Error),
-    /// This process says that it is too late to start the program.
+    /// The process with this id reports that it is too late to start the program.
     LateLaunch(Pid),
     /// A terminal sends its signals to the whole process group.
     Signal {
@@ -40,6 +40,8 @@ pub(super) fn start(service: &LocalService) -> Result<Receiver<Event>, Failure> 
         .map_err(Failure::failed)?;
     let signal_sender = sender.clone();
     thread::spawn(move || {
+        // The caller of `regent lead` may have blocked it.
+        let _ = SigSet::from(TOO_LATE).thread_unblock();
         for origin in &mut signals {
             let Ok(signal) = Signal::try_from(origin.signal) else { continue };
             let is_from_terminal = origin.cause == Cause::Kernel && signal != Signal::SIGHUP;

@@ -20,7 +20,7 @@ use std::time::Duration;
 /// program's own, and would end `regent lead`.
 pub(super) const TOO_LATE: Signal = Signal::SIGURG;
 
-/// After that signal, the child waits this long to be stopped.
+/// After that signal, the child waits this long for its parent to end it.
 const STOP_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// The first argument of the child.

@@ -101,7 +101,7 @@ struct Lead<'a> {
     candidate: Option<Candidate>,
     program: Option<Program>,
     standing: Standing,
-    /// The end of the wait for the first election.
+    /// The end of the wait for the first start of the program. It has no effect while a program runs.
     give_up_at: Option<LocalTime>,
     next_beat: LocalTime,
     started_at: LocalTime,
@@ -140,7 +140,8 @@ impl Lead<'_> {
     fn time_to_wait(&self) -> Span {
         let program = self.program.as_ref().map(|program| program.next_look(now()));
         let end = match &self.ending {
-            Some((_, at)) => self.program.is_none().then_some(*at),
+            _ if self.program.is_some() => None,
+            Some((_, at)) => Some(*at),
             None => self.give_up_at.or(self.hold.as_ref().map(|hold| hold.until)),
         };
         program.into_iter().chain(end).fold(self.next_beat, LocalTime::min).since(now())
@@ -335,7 +336,6 @@ impl Lead<'_> {
                 let epoch = candidate.public_epoch(tenure.epoch);
                 self.note(format!("node {node} leads in epoch {epoch}"));
                 self.program = Some(program);
-                self.give_up_at = None;
             }
             Err(error) => {
                 self.end(Err(Failure::new(
@@ -368,6 +368,9 @@ impl Lead<'_> {
             candidate.release();
         }
         self.program = None;
+        if stop != Stop::LateLaunch {
+            self.give_up_at = None;
+        }
         self.send(&Request::Stopped { reason: stop.to_string() });
         match stop {
             Stop::Exited(_) => {}

@@ -172,7 +172,7 @@ impl Program {
         }
     }
 
-    /// The signal may also come from an earlier child, or from any other process.
+    /// Ignores the report of an earlier child, or of any other process than the first one of this program.
     pub(super) fn on_late_launch(&mut self, sender: Pid) {
         if self.main == Some(sender) {
             self.stop(Stop::LateLaunch);
