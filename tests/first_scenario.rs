@@ -8,7 +8,8 @@ use serde_json::Value;
 fn check_first_scenarios(seed_count: usize, max_inconclusive: usize) {
     let program = Program::new(builtin());
     let folder = tempfile::tempdir().unwrap();
-    for system in program.registry.iter().map(|system| system.id()) {
+    // The system `wasi` needs a module.
+    for system in program.registry.iter().map(|system| system.id()).filter(|id| *id != "wasi") {
         let path = folder.path().join(system).display().to_string();
         let new = ["scenario", "new", &path, "--system", system];
         assert_eq!(support::run(&program, &new).0, Exit::Passed);
