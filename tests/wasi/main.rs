@@ -87,7 +87,7 @@ fn raft_survives_partitions_and_power_failures() {
         let runs = folder.runs("s.json --seeds 0..100");
         let not_passed: Vec<_> = runs.iter().filter(|run| run["verdict"] != "passed").collect();
         assert!(runs.len() == 100 && not_passed.len() <= 25, "{not_passed:?}");
-        // Dense faults can keep the cluster from committing anything, and such a run must not pass.
+        // In about a fifth of the runs, dense faults keep the cluster from committing anything.
         let reason = "too little was tested: no update succeeded before the faults ended, so they had nothing to destroy";
         for run in not_passed {
             assert_eq!(run["verdict"], "inconclusive", "{run}");

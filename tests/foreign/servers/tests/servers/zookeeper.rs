@@ -28,8 +28,8 @@ admin.enableServer=false
 /// This script repairs two states that a power failure can leave, and with which ZooKeeper 3.8.0 never starts again:
 ///
 /// - A new log is empty. That is the known defect ZOOKEEPER-2332, whose fix also removes such a file.
-/// - The unsynced renames of both epoch files are undone. ZooKeeper repeats only that of `currentEpoch`, and then exits because
-///   the accepted epoch is less than the current one.
+/// - The unsynced renames of both epoch files are undone. ZooKeeper repeats only the rename of `currentEpoch`, and then exits
+///   because the accepted epoch is less than the current one.
 const REPAIR_AND_START: &str = r#"
 set -e
 find data -name 'log.*' -empty -delete
