@@ -105,7 +105,7 @@ fn mistakes_with_files_are_caught_and_explained_by_the_lost_write() {
         ("append-after-torn-record", "/data/log"),
         ("rename-without-fsync", "/data/log.new"),
     ];
-    for (mistake, lost) in mistakes {
+    let check = |mistake: &str, lost: &str| {
         let settings = json!({ "durable": true, "env": { "MISTAKE": mistake } });
         let folder = Folder::new("raft-kv").with("lin-kv", settings, Value::Null);
         let mut runs = (0..300)
@@ -113,9 +113,8 @@ fn mistakes_with_files_are_caught_and_explained_by_the_lost_write() {
             .flat_map(|first| folder.runs(&format!("s.json --seeds {first}..{}", first + 4)));
         let failed = runs.find(|run| run["verdict"] == "failed").expect(mistake);
         let seed = failed["seed"].as_str().unwrap();
-        // A whole reduction takes minutes.
         let steps = folder.expect(
-            &format!("replay s.json --module node.wasm --seed {seed} --steps --reduction 5%"),
+            &format!("replay s.json --module node.wasm --seed {seed} --steps"),
             1,
             "",
         );
@@ -123,7 +122,13 @@ fn mistakes_with_files_are_caught_and_explained_by_the_lost_write() {
         assert!(steps.lines().any(|line| {
             line.split_once("loses the unsynced write").is_some_and(|(_, what)| what.contains(lost))
         }));
-    }
+    };
+    // Each reduction takes minutes on one core.
+    std::thread::scope(|scope| {
+        for (mistake, lost) in mistakes {
+            scope.spawn(move || check(mistake, lost));
+        }
+    });
 }
 
 #[test]
