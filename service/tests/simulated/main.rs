@@ -111,10 +111,11 @@ fn the_worst_tolerated_clocks_keep_programs_apart() {
         .eventually("another node has taken over", TERM, move |cluster| {
             cluster.any(|node| node.lines().iter().any(is_second_start))
         })
-        .assert_holds(0..1);
+        .assert_holds(0..6);
 }
 
+/// The programs overlap in about a third of the seeds.
 #[test]
 fn clocks_with_twice_that_error_let_two_programs_work() {
-    with_slow_leader(2 * TOLERATED_PPM).known_failures([ONE_AT_A_TIME.id]).assert_holds(0..1);
+    with_slow_leader(2 * TOLERATED_PPM).known_failures([ONE_AT_A_TIME.id]).assert_holds(0..6);
 }
