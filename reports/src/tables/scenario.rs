@@ -26,10 +26,20 @@ pub(crate) fn of_scenario(summary: &ScenarioSummary) -> [Section; 3] {
     ]
 }
 
+/// Returns the id of a property without the number at its end.
+fn stem(id: &str) -> &str {
+    id.trim_end_matches(|character: char| character.is_ascii_digit())
+}
+
 /// Returns the invariants and the liveness properties.
 pub(crate) fn properties<'p>(all: impl Iterator<Item = &'p PropertyOutcome>) -> [Section; 2] {
+    let mut all: Vec<_> = all.collect();
+    // Results sort ids as text, which puts `SI10` before `SI2`.
+    for family in all.chunk_by_mut(|one, other| stem(&one.id) == stem(&other.id)) {
+        family.sort_by_key(|property| property.id.len());
+    }
     let (invariants, liveness): (Vec<_>, Vec<_>) =
-        all.partition(|it| it.kind == PropertyKind::Invariant);
+        all.into_iter().partition(|it| it.kind == PropertyKind::Invariant);
     let row = |property: &PropertyOutcome, counts: Vec<Text>| {
         let verb = if property.is_only_checked() { "checked" } else { "exercised" };
         let last =
@@ -135,4 +145,23 @@ pub(crate) fn count_bugs(audit: &AuditResults) -> String {
         counted(audit.result_counts().into_iter().map(|(id, count)| (count, result_label(id))));
     let separator = if counts.is_empty() { "" } else { ": " };
     format!("{}{separator}{counts}", format_count(audit.rows.len() as u64, "planted bug"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_data;
+
+    #[test]
+    fn properties_of_one_family_are_listed_by_number() {
+        let outcomes = ["SI1", "SI10", "SI11", "SI2", "always: x", "A1"].map(|id| {
+            let mut outcome = test_data::property(Finding::Held);
+            outcome.id = id.to_owned();
+            outcome.kind = PropertyKind::Invariant;
+            outcome
+        });
+        let [invariants, _] = properties(outcomes.iter());
+        let ids: Vec<_> = invariants.rows.iter().map(|row| row[0].text.as_str()).collect();
+        assert_eq!(ids, ["SI1", "SI2", "SI10", "SI11", "always: x", "A1"]);
+    }
 }
