@@ -1,6 +1,6 @@
 //! Sums up several scenarios, or a campaign, in the order in which a reviewer asks.
 
-use super::scenario::count_runs;
+use super::scenario::{count_runs, sort_by_number};
 use super::{Section, Text, Tone, counted, listed};
 use crate::formatting::{abridged, finding_text, format_count, format_number, format_time};
 use crate::fuzz::{CampaignResults, Course, FoundBug};
@@ -289,7 +289,8 @@ impl<'s> System<'s> {
                 *total = total.saturating_add(sum.bit);
             }
             let sound = scenarios.iter().filter(|summary| !summary.expects_failure());
-            let properties = combine_properties(sound.flat_map(|summary| &summary.properties));
+            let mut properties = combine_properties(sound.flat_map(|summary| &summary.properties));
+            sort_by_number(&mut properties, |sum| &sum.total.id);
             Self { name, scenarios, properties, effects, probes, lists_probes }
         });
         systems.collect()

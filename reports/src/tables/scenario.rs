@@ -11,7 +11,9 @@ use interregnum_sim::run::outcome::PropertyOutcome;
 /// Returns the invariants, the liveness properties and the faults of a scenario.
 pub(crate) fn of_scenario(summary: &ScenarioSummary) -> [Section; 3] {
     let [invariants, liveness] = properties(summary.properties.iter().map(|sum| &sum.total));
-    let idle = summary.properties.iter().filter(|sum| sum.total.verdict == Finding::NotExercised);
+    let mut sums: Vec<_> = summary.properties.iter().collect();
+    sort_by_number(&mut sums, |sum| &sum.total.id);
+    let idle = sums.iter().filter(|sum| sum.total.verdict == Finding::NotExercised);
     let idle = idle.map(|sum| format!("{} ({})", sum.total.id, sum.total.name));
     let without_effect = summary.faults.iter().filter(|(_, sum)| sum.offered > 0 && sum.bit == 0);
     let idle = idle.chain(without_effect.map(|(kind, _)| format!("fault {kind} (had no effect)")));
@@ -26,18 +28,23 @@ pub(crate) fn of_scenario(summary: &ScenarioSummary) -> [Section; 3] {
     ]
 }
 
+/// Takes properties whose ids are sorted as text, with `SI10` before `SI2`. Among neighbours with the same prefix, a stable
+/// sort by length gives the numeric order.
+pub(super) fn sort_by_number<T>(properties: &mut [T], id: impl Fn(&T) -> &str) {
+    for group in properties.chunk_by_mut(|one, other| prefix(id(one)) == prefix(id(other))) {
+        group.sort_by_key(|property| id(property).len());
+    }
+}
+
 /// Returns the id of a property without the number at its end.
-fn stem(id: &str) -> &str {
+fn prefix(id: &str) -> &str {
     id.trim_end_matches(|character: char| character.is_ascii_digit())
 }
 
 /// Returns the invariants and the liveness properties.
 pub(crate) fn properties<'p>(all: impl Iterator<Item = &'p PropertyOutcome>) -> [Section; 2] {
     let mut all: Vec<_> = all.collect();
-    // Results sort ids as text, which puts `SI10` before `SI2`.
-    for family in all.chunk_by_mut(|one, other| stem(&one.id) == stem(&other.id)) {
-        family.sort_by_key(|property| property.id.len());
-    }
+    sort_by_number(&mut all, |property| &property.id);
     let (invariants, liveness): (Vec<_>, Vec<_>) =
         all.into_iter().partition(|it| it.kind == PropertyKind::Invariant);
     let row = |property: &PropertyOutcome, counts: Vec<Text>| {
@@ -153,7 +160,7 @@ mod tests {
     use crate::test_data;
 
     #[test]
-    fn properties_of_one_family_are_listed_by_number() {
+    fn properties_with_one_prefix_are_listed_by_number() {
         let outcomes = ["SI1", "SI10", "SI11", "SI2", "always: x", "A1"].map(|id| {
             let mut outcome = test_data::property(Finding::Held);
             outcome.id = id.to_owned();
