@@ -122,9 +122,9 @@ fn a_setting_that_is_an_object_can_be_compared() {
         r#"settings.heartbeat={"min":"100ms","max":"150ms"},{"min":"200ms","max":"300ms"}"#;
     let (exit, _, error) = compare(windows);
     assert_eq!(exit, Exit::Passed, "{error}");
-    let (exit, _, error) = compare("settings.heartbeat=10ms,100ms");
+    let (exit, _, error) = compare("settings.heartbeat=10,100");
     assert_eq!(exit, Exit::Usage);
-    assert!(error.contains("expected an object with `min` and `max`"), "{error}");
+    assert!(error.contains("expected a duration, or an object with `min` and `max`"), "{error}");
     let (_, _, error) = compare("settings.heartbeat.min=10ms,100ms");
     let written = r#"--over 'settings.heartbeat={"#;
     assert!(error.contains("missing field `max`") && error.contains(written), "{error}");

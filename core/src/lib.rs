@@ -87,6 +87,10 @@ extern crate self as interregnum_core;
 mod format;
 mod compat;
 mod hex_dump;
+#[doc(hidden)]
+pub mod internal;
+#[cfg(any(feature = "disk-paxos", feature = "paxos"))]
+mod recent_peak;
 
 // The interface.
 pub mod activity;

@@ -205,6 +205,15 @@ impl DataFolder {
     }
 }
 
+/// Lets the starting machine find these records in the slots that are empty. They are not written to the disk.
+pub fn fill_empty_slots(folder: &mut DataFolder, records: Vec<(DiskPlace, Vec<u8>)>) {
+    for (home, record) in records {
+        if folder.image.record(home).is_none() {
+            folder.image.set(home, interregnum_core::SlotContent::Intact { home, record });
+        }
+    }
+}
+
 fn require_node(path: &Path) -> Result<(), Error> {
     let reason = "this folder contains no node; create it first, but never again for a node that has run before";
     DataFolder::exists(path).then_some(()).ok_or_else(|| Error::damaged(path, reason))

@@ -3,8 +3,8 @@
 use interregnum_core::consensus::{ClientId, RequestId};
 use interregnum_core::encoded::{EncodedMachineConfig, encode, encode_records};
 use interregnum_core::leadership::{
-    self, Change, ChangingLog, Command, Config, CorrectRules, Epoch, LeadershipProcess,
-    ProcessLayout, RoleKey, RoleName, Session, Terms,
+    self, ChangingLog, Config, CorrectRules, Epoch, LeadershipProcess, ProcessLayout, RoleKey,
+    RoleName, Terms,
 };
 use interregnum_core::paxos::eras::{self, DiskNumber};
 use interregnum_core::{DiskPlace, Layers, Machine, NodeId, Ppm, Span, Window, paxos};
@@ -56,8 +56,8 @@ pub(crate) fn idle_sync_interval(term: Span) -> Span {
 
 /// Returns the number of slots between two snapshots.
 ///
-/// After a restart of all nodes, the leader of the log proposes each slot since the last snapshot again. If that keeps it busy
-/// for a heartbeat round, another node takes over and begins the same work, perhaps for ever. So short rounds need few slots.
+/// After a restart of all nodes, the leader of the log proposes each slot since the last snapshot again. Sessions are not
+/// renewed meanwhile, so a short term needs few slots.
 pub(crate) fn snapshot_interval(term: Span) -> u64 {
     let slots = heartbeat(term).min.as_nanos() / Span::micros(250).as_nanos();
     slots.min(MAX_SNAPSHOT_INTERVAL)
@@ -88,22 +88,6 @@ pub(crate) fn encode_stop(stop: eras::Stop) -> Vec<u8> {
     let client = ClientId(0);
     let request = RequestId(stop.era + 1);
     let call = paxos::Call::Submit { client, request, command: eras::Command::Stop(stop.into()) };
-    encode::<Call>(&Layers::Lower(call)).expect("a call has an encoding")
-}
-
-/// Returns the call with which node `me` reports that the session of `node` has had no further renewal for its whole
-/// duration. Only the leader of the log heeds it.
-pub(crate) fn encode_expiry(
-    me: NodeId,
-    request: RequestId,
-    node: NodeId,
-    session: &Session,
-) -> Vec<u8> {
-    // Client 0 changes the members.
-    let client = ClientId(u32::from(me.0) + 1);
-    let change = Change::Expire { node, session: session.id, seq: session.seq };
-    let command = eras::Command::App(Command { rules: CorrectRules, change });
-    let call = paxos::Call::Submit { client, request, command };
     encode::<Call>(&Layers::Lower(call)).expect("a call has an encoding")
 }
 

@@ -13,11 +13,13 @@ use crate::program_file::ProgramFile;
 use crate::roster::{KnownNode, Roster};
 use crate::settings::KEY_FILE;
 use interregnum_core::encoded::{EncodedMachine, decode, encode};
+use interregnum_core::internal::FIXED_TIMING;
 use interregnum_core::leadership::{Call, Epoch, RoleId, RoleKey, RoleName, STORE};
 use interregnum_core::paxos::eras::{self, DiskNumber, Stop};
 use interregnum_core::recorded::{RecordedInput, Recording, TimedInput};
 use interregnum_core::{CallId, Layers, LocalTime, NodeId, NodePart, ProcessId, Span, paxos};
-use interregnum_host::{Keys, ReplayedProcess, read_recording, replay, write_recording};
+use interregnum_host::internal::replay_with_bug;
+use interregnum_host::{Keys, ReplayedProcess, read_recording, write_recording};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -35,11 +37,11 @@ pub(crate) fn export(place: &Place, args: &ExportArgs) -> Outcome {
     }
     let roster = ProgramFile::newest_roster(&cluster)?;
     let mut recordings = read_recordings(&cluster, &roster)?;
-    let (snapshot_interval, leaders) = verify(&cluster, &roster, &recordings)?;
+    let (behaviour, leaders) = verify(&cluster, &roster, &recordings)?;
     let roles = number_roles(&mut recordings);
     let mut recordings = execute::<RoleId>(
         &cluster,
-        snapshot_interval,
+        behaviour,
         &recordings,
         &|node| eras::Member::plain(node).disk,
         &mut |_, _, _| {},
@@ -48,7 +50,7 @@ pub(crate) fn export(place: &Place, args: &ExportArgs) -> Outcome {
     let summary = format!("{}{}", leaders.describe(&roster), legend(&roster, &roles));
     write_folder(
         &recordings,
-        &scenario((&cluster, &roster), snapshot_interval, &recordings, &roles, &summary),
+        &scenario((&cluster, &roster), behaviour, &recordings, &roles, &summary),
         &args.out,
     )?;
     log::result(format!("{summary}\nJudge the recording with:"));
@@ -121,25 +123,41 @@ fn read_recordings(cluster: &Cluster, roster: &Roster) -> Result<Vec<Recording>,
     Ok(recordings)
 }
 
-/// Returns the snapshot interval with which the processes behave as they were recorded, and the leaders of that run. A
-/// recording does not say which version has made it.
+/// The differences between the releases that may have made a recording.
+#[derive(Clone, Copy)]
+struct Behaviour {
+    snapshot_interval: u64,
+    /// The planted bug with which the machines behave like those of an earlier release.
+    planted_bug: Option<&'static str>,
+}
+
+/// Returns the behaviour with which the processes were recorded, and the leaders of that run. A recording does not say which
+/// version has made it.
 fn verify(
     cluster: &Cluster,
     roster: &Roster,
     recordings: &[Recording],
-) -> Result<(u64, Leaders), Failure> {
+) -> Result<(Behaviour, Leaders), Failure> {
     let present = election::snapshot_interval(cluster.settings.term);
-    for snapshot_interval in BTreeSet::from([present, election::MAX_SNAPSHOT_INTERVAL]) {
+    let oldest = election::MAX_SNAPSHOT_INTERVAL;
+    let releases = [
+        (present, None),
+        (oldest, None),
+        (present, Some(FIXED_TIMING)),
+        (oldest, Some(FIXED_TIMING)),
+    ];
+    for (snapshot_interval, planted_bug) in releases {
+        let behaviour = Behaviour { snapshot_interval, planted_bug };
         let mut leaders = Leaders::default();
         let executed = execute::<RoleName>(
             cluster,
-            snapshot_interval,
+            behaviour,
             recordings,
             &|node| DiskNumber(roster.nodes[&node].disk),
             &mut |process, at, machine| leaders.observe(process, at, machine),
         );
         if executed.is_ok_and(|executed| executed == recordings) {
-            return Ok((snapshot_interval, leaders));
+            return Ok((behaviour, leaders));
         }
     }
     Err(Failure::failed(
@@ -150,7 +168,7 @@ fn verify(
 
 fn execute<N: RoleKey + Serialize + DeserializeOwned>(
     cluster: &Cluster,
-    snapshot_interval: u64,
+    Behaviour { snapshot_interval, planted_bug }: Behaviour,
     recordings: &[Recording],
     disk_of: &dyn Fn(NodeId) -> DiskNumber,
     observe: &mut dyn FnMut(ProcessId, LocalTime, &EncodedMachine),
@@ -170,7 +188,7 @@ fn execute<N: RoleKey + Serialize + DeserializeOwned>(
         };
         ReplayedProcess { machine: election.machine::<N>(), records, recording: recording.clone() }
     };
-    Ok(replay(&recordings.iter().map(to_process).collect::<Vec<_>>(), observe)?)
+    Ok(replay_with_bug(&Vec::from_iter(recordings.iter().map(to_process)), planted_bug, observe)?)
 }
 
 /// Returns a call of `regent` with another identifier of its role.
@@ -216,7 +234,7 @@ fn number_roles(recordings: &mut [Recording]) -> Vec<RoleName> {
     let number =
         |name| RoleId(u32::try_from(names.partition_point(|other| *other < name)).unwrap_or(0));
     for call in calls {
-        // The report of an expired session names no role and no disk, so it stays as it is.
+        // Earlier releases report an expired session by a call. It names no role and no disk, so it stays as it is.
         if let Some(numbered) = with_role(call, number) {
             *call = encode_call(numbered);
         } else if let Some(stop) = with_plain_disks(call) {
@@ -251,7 +269,7 @@ fn legend(roster: &Roster, roles: &[RoleName]) -> String {
 /// Returns a scenario from which the simulator derives the configuration that [`Election`] has.
 fn scenario(
     (cluster, roster): (&Cluster, &Roster),
-    snapshot_interval: u64,
+    Behaviour { snapshot_interval, planted_bug }: Behaviour,
     recordings: &[Recording],
     roles: &[RoleName],
     summary: &str,
@@ -267,7 +285,7 @@ fn scenario(
     if roster.era > 0 {
         workload["members"] = json!({ "spares": roster.id_count() - cluster.founder_count() });
     }
-    json!({
+    let mut scenario = json!({
         "version": 1,
         "title": "A recording of regent",
         "why": summary,
@@ -286,7 +304,11 @@ fn scenario(
         "workload": workload,
         "network": { "delay": longest(500) },
         "disks": { "sync": longest(200) },
-    })
+    });
+    if let Some(bug) = planted_bug {
+        scenario["mutant"] = json!(format!("leadership/{bug}"));
+    }
+    scenario
 }
 
 fn write_folder(recordings: &[Recording], scenario: &Value, out: &Path) -> Result<(), Failure> {

@@ -16,7 +16,9 @@ pub use crate::scenario::Mistake;
 pub use crate::system::{ChangeRequest, Membership};
 pub use crate::system::{ClientContext, ClosedLoop, Workload};
 pub use crate::system::{ClientSettings, ReplyMeaning, Requests, RetryingClients};
-pub use crate::system::{NoOptions, RandomSettings, Setup, SufficientSets, System, Tolerance};
+pub use crate::system::{
+    NoOptions, RandomSettings, Setup, SlowService, Slowness, SufficientSets, System, Tolerance,
+};
 pub use interregnum_core::*;
 
 #[expect(deprecated, reason = "programs may still use the former names")]

@@ -67,6 +67,8 @@ pub(crate) struct Coverage<'t> {
     first_doubt: Option<String>,
     /// The number of runs in which a client was never served.
     starved_count: u64,
+    /// The longest outage of a run that passed, if it was long.
+    long_outage: Option<Span>,
 }
 
 impl<'t> Coverage<'t> {
@@ -92,6 +94,7 @@ impl<'t> Coverage<'t> {
             unfinished_count: 0,
             first_doubt: None,
             starved_count: 0,
+            long_outage: None,
         }
     }
 
@@ -146,6 +149,8 @@ impl<'t> Coverage<'t> {
             self.first_doubt.get_or_insert_with(|| format!("seed {:#x}: {reason}", outcome.seed));
         }
         if judgement.reasons.is_empty() {
+            self.long_outage =
+                self.long_outage.max(outcome.latency.long_outage(outcome.virtual_ns));
             for caveat in &outcome.caveats {
                 *self.notes.entry(caveat.what.clone()).or_default() += 1;
             }
@@ -163,8 +168,12 @@ impl<'t> Coverage<'t> {
     pub(crate) fn summary(&self, scenario: &Scenario) -> String {
         let Self { seeds, inconclusive_count, starved_count, .. } = self;
         let events = format_count(self.event_count, "event");
+        let outage =
+            self.long_outage.map(|time| format!("; no client was served for up to {time}"));
+        let outage = outage.unwrap_or_default();
+        let system = &scenario.system;
         let mut text =
-            format!("{}: {seeds}, {events}, {inconclusive_count} inconclusive\n", scenario.system);
+            format!("{system}: {seeds}, {events}, {inconclusive_count} inconclusive{outage}\n");
         let mut add = |title: &str, items: Vec<String>| {
             if !items.is_empty() {
                 text += &format!("  {title}: {}\n", items.join(", "));

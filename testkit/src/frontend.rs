@@ -159,6 +159,9 @@ impl<M: Machine> Frontend<M> for RustTest {
         if test.local_clients.is_some() {
             return Ok(Box::new(LocalClients::new(settings, requests)));
         }
+        if test.slow_service.is_some() {
+            return settings.adaptive_workload(requests);
+        }
         Ok(Box::new(RetryingClients::new(settings, requests)))
     }
 }

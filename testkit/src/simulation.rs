@@ -25,6 +25,8 @@ use std::marker::PhantomData;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
+type SlowLimit = fn(&interregnum_sim::system::Slowness) -> Span;
+
 pub(crate) type NewCall<M> = Arc<dyn Fn(Turn) -> <M as Machine>::Call + Send + Sync>;
 type NewConfig<M> =
     Box<dyn Fn(NodeId, NodeSet, &NodeKinds) -> <M as Machine>::Config + Send + Sync>;
@@ -179,6 +181,8 @@ pub struct Simulation<M: Machine, F = RustTest> {
     pub(crate) client_pause: Span,
     /// `None` if it follows from the delays of the scenario.
     pub(crate) client_timeout: Option<Span>,
+    /// The property and the limit of [`Self::serves_under_slowness`].
+    pub(crate) slow_service: Option<(&'static Property, SlowLimit)>,
     pub(crate) is_refusal: ReplyTest<M>,
     pub(crate) is_uncertain: ReplyTest<M>,
     pub(crate) is_read: fn(&M::Call) -> bool,
@@ -297,6 +301,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
             custom_workload: None,
             client_pause: Span::millis(50),
             client_timeout: None,
+            slow_service: None,
             is_refusal: |_| false,
             is_uncertain: |_| false,
             is_read: |_| false,
@@ -659,6 +664,18 @@ impl<M: Machine> Simulation<M> {
     /// Like [`Self::serves_within`], but after the faults each client needs a result. The time includes the clients' pauses.
     pub fn serves_all_within(self, within: Span) -> Self {
         self.with_service("all clients are served", within, Self::client_count)
+    }
+
+    /// Requires that a client gets a result while links, disks or nodes stay slow. `within` returns the time for that.
+    ///
+    /// Some seeds then have a long period with constant slowness, often with a restart of all nodes. The clients wait longer
+    /// while answers are late.
+    pub fn serves_under_slowness(mut self, within: SlowLimit) -> Self {
+        let demand = "under constant slowness";
+        let property =
+            Property::interned(Liveness, "clients are served under slowness", demand, demand);
+        self.slow_service = Some((property, within));
+        self.declare(property)
     }
 
     /// `awaited` returns the number of clients that each need a result, or 0 if any client is enough.

@@ -9,7 +9,7 @@ use interregnum_sim::check::RoleTimeline;
 use interregnum_sim::cluster::{NodeCommand, OperatingSystem, Readiness, RealPrograms};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{ExpectedResult, Scenario, SeamTrigger, to_formatted_json};
-use interregnum_sim::system::{NewsMessage, NodeKind, SeamFinder};
+use interregnum_sim::system::{NewsMessage, NodeKind, SeamFinder, SlowService, Slowness};
 use serde_json::Value;
 use std::sync::Arc;
 
@@ -100,6 +100,11 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
 
     fn service(&self) -> Option<&'static Property> {
         F::SERVICE
+    }
+
+    fn slow_service(&self, _: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {
+        let (property, within) = self.slow_service?;
+        Some(SlowService::within(property, within(slowness)))
     }
 
     fn has_ordered_links(&self) -> bool {

@@ -22,8 +22,8 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// The largest factor by which the time for an answer grows; it is reached with the fourth retry. If a disk always
-    /// needs longer than `retry` times this factor, no exchange with it completes.
+    /// The largest factor by which the time for an answer grows; it is reached with the fourth retry. It grows further
+    /// only if a disk answers after that time.
     pub const MAX_TIMEOUT_FACTOR: u64 = 16;
 
     /// Returns the time that a disk has to answer after this number of retries.

@@ -48,6 +48,9 @@ pub(super) struct Exchange<V> {
     pub(super) other_blocks: Vec<Block<V>>,
     /// The other processors of whose block one copy was unreadable.
     bad_copy_owners: NodeSet,
+    /// The first batch that a timeout has ended, since the disk last answered. It has no effect in a search.
+    #[stable_hash(skip)]
+    timed_out_batch: Option<u32>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
@@ -78,7 +81,20 @@ impl<V: OpaqueValue> Exchange<V> {
             own_copies: [None; 2],
             other_blocks: Vec::new(),
             bad_copy_owners: NodeSet::EMPTY,
+            timed_out_batch: None,
         }
+    }
+
+    pub(super) fn on_timeout(&mut self) {
+        if self.unanswered_count > 0 && self.batch > 0 {
+            self.timed_out_batch.get_or_insert(self.batch);
+        }
+    }
+
+    /// Returns true if this is the first answer after a timeout, and belongs to a batch that a timeout has ended.
+    pub(super) fn is_late_answer(&mut self, batch: u32) -> bool {
+        let first = self.timed_out_batch.take_if(|first| *first <= batch);
+        first.is_some() && batch < self.batch
     }
 
     pub(super) fn is_done(&self) -> bool {

@@ -6,7 +6,7 @@ use super::message::{Ballot, Decision, InstanceNumber, Reply, Ticket, Timer};
 use super::record::{Block, Record, SlotPurpose, place};
 use super::rules::{Phase, Rules};
 use super::{Config, DiskPaxos};
-use crate::{CallId, Context, DiskOutcome, NodeId, OpaqueValue, StableHash, Window};
+use crate::{CallId, Context, DiskOutcome, NodeId, OpaqueValue, Span, StableHash, Window};
 use alloc::vec::Vec;
 
 /// An undecided instance at this processor.
@@ -23,6 +23,9 @@ pub(super) struct Instance<V> {
     pub(super) exchanges: Vec<Exchange<V>>,
     /// The number of times that the disks were asked again. Each time they have longer to answer.
     retry_count: u8,
+    /// The timeout after which they were last asked again. It has no effect in a search.
+    #[stable_hash(skip)]
+    expired_timeout: Span,
 }
 
 impl<V: OpaqueValue> Instance<V> {
@@ -35,6 +38,7 @@ impl<V: OpaqueValue> Instance<V> {
             highest_ballot: Ballot::NONE,
             exchanges: config.disks().map(Exchange::new).collect(),
             retry_count: 0,
+            expired_timeout: Span::ZERO,
         }
     }
 
@@ -149,7 +153,7 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
         }
         cx.arm(
             Timer::Try(number),
-            Window::exactly(config.settings().answer_timeout(instance.retry_count)),
+            Window::exactly(self.timeouts.for_answer(config.settings(), instance.retry_count)),
         );
     }
 
@@ -193,6 +197,11 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
         } else {
             cx.probe("disk-paxos/asked-again");
             if config.rules.extends_timeouts() {
+                instance.expired_timeout =
+                    self.timeouts.for_answer(config.settings(), instance.retry_count);
+                for exchange in &mut instance.exchanges {
+                    exchange.on_timeout();
+                }
                 instance.retry_count = instance.retry_count.saturating_add(1);
             }
             self.start_exchanges(config, number, &mut instance, cx);
@@ -219,6 +228,9 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
             if instance.retry_count > 0 && !exchange.waits_for(batch) {
                 cx.probe("disk-paxos/stale-answer-after-retry");
             }
+            if exchange.is_late_answer(batch) {
+                self.timeouts.on_late_answer(instance.expired_timeout);
+            }
             exchange.on_answer(config, number, batch, operation, outcome, own_block)
         });
         if is_complete {
@@ -226,6 +238,7 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
         }
         match instance.phase {
             Phase::Commit if is_complete && Self::has_quorum(config, &instance) => {
+                self.timeouts.on_ballot_end();
                 self.finish_commit(config, number, instance, cx);
             }
             _ => {
@@ -296,7 +309,11 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
                 exchange.stop();
             }
         }
-        cx.arm(Timer::Try(number), config.settings().backoff);
+        cx.arm(Timer::Try(number), self.timeouts.backoff(config.settings()));
+        // After a retry, the instance has a longer timeout of its own, so this ballot says nothing about the shorter one.
+        if instance.retry_count == 0 {
+            self.timeouts.on_ballot_end();
+        }
     }
 
     /// Completes phase 0. The processor continues with the latest of the blocks that it wrote in earlier lives. If it

@@ -67,7 +67,8 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
                 cx.read(at, Ticket::Look { disk, turn: number });
             }
         }
-        cx.arm(Timer::Look, Window::exactly(config.settings().answer_timeout(retry_count)));
+        let timeout = self.timeouts.for_answer(config.settings(), retry_count);
+        cx.arm(Timer::Look, Window::exactly(timeout));
         let unread_counts = config.disks().map(|disk| (disk, processor_count.into())).collect();
         self.latest_query = Some(LatestQuery {
             callers,
@@ -84,6 +85,8 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
             self.latest_query.take()
         {
             callers.extend(next_callers);
+            let timeout = self.timeouts.for_answer(config.settings(), retry_count);
+            self.timed_out_query.get_or_insert((self.last_query, timeout));
             self.start_latest_query(config, callers, retry_count.saturating_add(1), cx);
         }
     }
@@ -99,6 +102,12 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
         cx: &mut Context<'_, Self>,
     ) {
         let DiskOutcome::Read(content) = outcome else { return };
+        if let Some((_, timeout)) =
+            self.timed_out_query.take_if(|(first, _)| *first <= query_number)
+            && query_number < self.last_query
+        {
+            self.timeouts.on_late_answer(timeout);
+        }
         if let SlotContent::Intact { record: Record::Decided(decision), .. } = **content {
             self.on_decision(config, decision, cx);
         }

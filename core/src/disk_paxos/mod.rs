@@ -52,6 +52,7 @@ mod message;
 pub mod record;
 mod reuse;
 pub mod rules;
+mod timeouts;
 
 pub use config::{Config, ConfigError, Settings};
 pub use message::{
@@ -63,7 +64,8 @@ pub use rules::{CorrectRules, Phase, Rules};
 
 use self::instance::Instance;
 use self::latest::LatestQuery;
-use crate::{Context, DiskImage, Input, Machine, Never, NodeId, OpaqueValue, StableHash};
+use self::timeouts::Timeouts;
+use crate::{Context, DiskImage, Input, Machine, Never, NodeId, OpaqueValue, Span, StableHash};
 use core::marker::PhantomData;
 use litemap::LiteMap;
 
@@ -102,6 +104,12 @@ pub struct DiskPaxos<V, R> {
     last_batches: LiteMap<NodeId, u32>,
     /// The number of the last query for the latest decisions.
     last_query: u32,
+    /// The timeouts for slow disks. They only set timers, which a search fires at any time.
+    #[stable_hash(skip)]
+    timeouts: Timeouts,
+    /// The number and the timeout of the first query that has timed out, since a disk last answered one.
+    #[stable_hash(skip)]
+    timed_out_query: Option<(u32, Span)>,
     #[stable_hash(skip)]
     rules: PhantomData<fn() -> R>,
 }
@@ -130,6 +138,8 @@ impl<V: OpaqueValue, R: Rules> Machine for DiskPaxos<V, R> {
             deferred_proposal: None,
             last_batches,
             last_query: 0,
+            timeouts: Timeouts::default(),
+            timed_out_query: None,
             rules: PhantomData,
         }
     }

@@ -14,6 +14,7 @@ use crate::{
 use alloc::vec::Vec;
 use core::fmt;
 use core::marker::PhantomData;
+use core::num::NonZeroU32;
 
 /// The largest number of calls that wait for the resource. If an act or its answer is lost, the call would wait
 /// forever.
@@ -185,11 +186,27 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
         // The owner of the latest period asks for the next one. Either it continues to lead, or it learned too late
         // that it owned this period.
         let is_owner = self.latest_decree.owner == cx.me().node;
+        if self.agreement_service.is_contended() {
+            self.back_off(config, now, cx);
+        }
         if is_owner && config.rules.renews_early() || self.others_may_ask_from.is_passed(now) {
             self.propose_next(config, now, cx);
         } else {
             cx.layer(|cx| self.agreement_service.look(&config.below, cx));
         }
+    }
+
+    /// Lets a node other than the owner wait for a random part of a grant. A longer wait would delay the next leader more than
+    /// a period does.
+    fn back_off(
+        &mut self,
+        config: &Config<D, R>,
+        now: LocalTime,
+        cx: &mut Context<'_, ElectionProcess<D, R>>,
+    ) {
+        const PARTS: NonZeroU32 = NonZeroU32::new(1_000).unwrap();
+        let pause = config.terms.grant.mul_div_floor(cx.pick(PARTS).into(), PARTS.get().into());
+        self.others_may_ask_from = self.others_may_ask_from.max(Deadline::after(now, pause));
     }
 
     /// Asks for the next period. A repeated request has the same attempt number, and its time counts from the first

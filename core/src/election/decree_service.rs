@@ -24,6 +24,12 @@ pub trait DecreeService: Machine {
     fn look(&mut self, config: &Self::Config, cx: &mut Context<'_, Self>) {
         let _ = (config, cx);
     }
+
+    /// Returns true if this node's last request was slow, and another node's request made it fail. The candidates must then
+    /// ask less often.
+    fn is_contended(&self) -> bool {
+        false
+    }
 }
 
 /// The block that holds the latest decree.
@@ -54,6 +60,10 @@ impl<R: register::Rules> DecreeService for Register<Decree, R> {
         if self.upper_call().is_none() {
             self.start_upper_call(config, Call::Read { block: DECREE }, cx);
         }
+    }
+
+    fn is_contended(&self) -> bool {
+        self.is_upper_call_outrun
     }
 }
 

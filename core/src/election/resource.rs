@@ -2,6 +2,9 @@
 //!
 //! It refuses a period below the highest one that it has seen. It must remember that period after a restart, so it
 //! stores each new period in two durable copies before it answers.
+//!
+//! Acts take effect in the order of their arrival. An act that waits for a slow disk is not refused because a later period
+//! arrives meanwhile. Otherwise a leader that renews faster than the disk writes would never act.
 
 use super::ElectionProcess;
 use super::decree_service::DecreeService;
@@ -23,8 +26,8 @@ pub struct Resource {
     /// The highest period seen. It is `None` if both copies were lost, and the resource then answers no act.
     highest_period: Option<u64>,
     copies: MirroredRecord<u64>,
-    /// The acts that wait for their period to become durable.
-    pending_acts: Vec<PendingAct>,
+    /// The acts that wait for their period to become durable, each with the highest period at its arrival.
+    pending_acts: Vec<(PendingAct, u64)>,
     /// True once the records found at the start are durable.
     is_ready: bool,
 }
@@ -73,7 +76,7 @@ impl Resource {
             Input::Message { from, message: Layers::Upper(Message::Act { period, call }) } => {
                 let Some(highest_period) = &mut self.highest_period else { return };
                 *highest_period = period.max(*highest_period);
-                self.pending_acts.push(PendingAct { from, period, call });
+                self.pending_acts.push((PendingAct { from, period, call }, *highest_period));
                 self.process_acts(rules, cx);
             }
             Input::Disk { ticket: Layers::Upper(ticket), outcome: DiskOutcome::Synced } => {
@@ -107,12 +110,12 @@ impl Resource {
         let Some(highest_period) = self.highest_period else { return };
         let durable_period = self.copies.kept;
         // An act of an earlier period is refused, which needs no durable record.
-        let can_answer = |act: &mut PendingAct| {
-            act.period < highest_period || rules.may_answer_act(act.period <= durable_period)
+        let can_answer = |(act, highest_then): &mut (PendingAct, u64)| {
+            act.period < *highest_then || rules.may_answer_act(act.period <= durable_period)
         };
         let answerable: Vec<_> = self.pending_acts.extract_if(.., can_answer).collect();
-        for PendingAct { from, period, call } in answerable {
-            let accepted = rules.accepts_act(highest_period, period);
+        for (PendingAct { from, period, call }, highest_then) in answerable {
+            let accepted = rules.accepts_act(highest_then, period);
             cx.send(from, Layers::Upper(Message::Acted { period, call, accepted }));
         }
         if highest_period > durable_period && !self.copies.is_busy() {

@@ -375,7 +375,7 @@ pub enum Timer {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum Record<N = RoleId> {
-    /// The number of the service's start.
+    /// The number of the service's start. Later slots of its volume hold the silences of other nodes in such records.
     Start(StartNumber),
     /// An epoch that the store has seen.
     Seen {
@@ -392,7 +392,7 @@ pub enum Record<N = RoleId> {
 pub enum Ticket<N = RoleId> {
     /// Makes the number of the start durable.
     Start(StartNumber),
-    /// Makes the records durable that the store found when it started.
+    /// Makes the records durable that the store found when it started, or the silences that a service has stored.
     Found,
     /// Makes an epoch durable, after which the store answers an act.
     Seen {

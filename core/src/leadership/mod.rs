@@ -53,7 +53,7 @@ mod log;
 mod message;
 mod roles;
 mod rules;
-mod service;
+pub(crate) mod service;
 mod store;
 
 pub use client::{Client, RoleState};

@@ -11,8 +11,10 @@
 
 mod backlog;
 mod sessions;
+pub(crate) mod silences;
 
 use self::backlog::Backlog;
+use self::silences::EarlierSilences;
 use super::client_state::{ClientState, LeaderAction, missing_change};
 use super::message::{
     Call, Change, Command, Epoch, Message, Notice, Reply, RoleId, RoleKey, SessionId, Status,
@@ -57,6 +59,7 @@ pub struct Service<R: Rules, N: RoleKey = RoleId, L = Log<R, N>> {
     /// The time from which this node may take its home roles back.
     reclaim_after: Option<Deadline>,
     seen_sessions: LiteMap<NodeId, SeenSession>,
+    earlier_silences: EarlierSilences,
     clients: LiteMap<NodePart, ClientState<N>>,
     /// The last epoch of each role that a client of this node has left.
     last_left_epochs: LiteMap<N, Epoch>,
@@ -103,6 +106,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
             earlier_deadlines_end: None,
             reclaim_after: None,
             seen_sessions: LiteMap::new(),
+            earlier_silences: EarlierSilences::read(image),
             clients: LiteMap::new(),
             last_left_epochs: LiteMap::new(),
             sent_deadlines: LiteMap::new(),
@@ -284,6 +288,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         let mut changes = Vec::new();
         self.renew_session(config, me, now, true, &mut changes);
         self.expire_sessions(config, now, &mut changes);
+        self.store_silences(config, now, cx);
         changes.extend(self.home_moves(config, me, now));
         self.delete_unused_roles(config, now, &mut changes);
         for change in changes {

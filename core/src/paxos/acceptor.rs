@@ -31,8 +31,8 @@ pub(super) struct Acceptor {
     pub(super) is_boot_synced: bool,
     /// The number of syncs under way.
     pub(super) pending_sync_count: u32,
-    /// The number of consecutive rounds in which syncs were under way and none completed.
-    pub(super) stalled_round_count: u32,
+    /// The number of consecutive ticks in which syncs were under way and none completed.
+    pub(super) stalled_tick_count: u32,
     /// True while a copy of the promise is being flushed.
     pub(super) is_flushing_promise: bool,
     /// The answer to a prepare message, to be sent once the promise is durable.
@@ -97,14 +97,14 @@ impl Acceptor {
     /// Records a completed sync, which shows that the disk works.
     pub(super) const fn on_synced(&mut self) {
         self.pending_sync_count = self.pending_sync_count.saturating_sub(1);
-        self.stalled_round_count = 0;
+        self.stalled_tick_count = 0;
     }
 
-    /// Counts the rounds in which the disk completed no sync.
-    pub(super) const fn on_round_end(&mut self) {
+    /// Counts the ticks in which the disk completed no sync.
+    pub(super) const fn on_tick(&mut self) {
         let has_pending = self.pending_sync_count > 0;
-        self.stalled_round_count =
-            if has_pending { self.stalled_round_count.saturating_add(1) } else { 0 };
+        self.stalled_tick_count =
+            if has_pending { self.stalled_tick_count.saturating_add(1) } else { 0 };
     }
 
     /// Returns the number of durable copies that hold at least `ballot` and the longest lease granted.

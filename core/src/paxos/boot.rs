@@ -104,7 +104,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
                 promise_copies,
                 is_boot_synced: false,
                 pending_sync_count: 0,
-                stalled_round_count: 0,
+                stalled_tick_count: 0,
                 is_flushing_promise: false,
                 deferred_promise: None,
                 deferred_grant: None,

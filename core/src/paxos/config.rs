@@ -33,7 +33,8 @@ pub struct Settings {
     pub cluster: u64,
     /// The number of nodes; they are numbered from 0.
     pub members: u8,
-    /// The range from which the length of each heartbeat round is chosen at random.
+    /// The range from which the length of each heartbeat round is chosen at random. If answers prove to take longer, a
+    /// round lasts several times as long.
     pub heartbeat: Window,
     /// The number of rounds without answers from a majority after which a leader gives up.
     pub abdication_rounds: u32,
@@ -88,6 +89,8 @@ pub struct Config<R> {
     #[stable_hash(skip)]
     members: NodeSet,
     pub(super) expects_stops: bool,
+    #[stable_hash(skip)]
+    pub(super) is_searched: bool,
 }
 
 /// The reason why settings were rejected.
@@ -162,7 +165,7 @@ impl<R> Config<R> {
         // Nodes with different lease terms must not take part in one lease.
         let tag =
             to_cluster_id(Fingerprint::of(&(settings.cluster, settings.members, settings.lease)));
-        Self { rules, me, cluster, tag, settings, members, expects_stops: true }
+        Self { rules, me, cluster, tag, settings, members, expects_stops: true, is_searched: false }
     }
 
     /// Returns the same configuration for another node. [`Eras`](super::Eras) treats a node that is no member as a spare.
@@ -177,6 +180,20 @@ impl<R> Config<R> {
         Self { expects_stops: false, ..self }
     }
 
+    /// Keeps the machine from adapting to slowness, for an exhaustive search. A search has no time, and the measurements of
+    /// time would only multiply its states. A new leader then also proposes all old slots at once, even those that a majority
+    /// has reported as accepted.
+    #[must_use]
+    pub fn for_search(self) -> Self {
+        Self { is_searched: true, ..self }
+    }
+
+    /// Returns the largest number of old slots that a new leader has under way at once. Its heartbeats wait behind the
+    /// messages for these slots, so they are no more than a batch.
+    pub(super) fn recovery_window(&self) -> u64 {
+        self.settings.in_flight.min(self.settings.batch)
+    }
+
     /// Returns the configuration in an era. Each era is a cluster of its own, and era 0 is the present one.
     pub(super) fn in_era(&self, number: u64, members: NodeSet) -> Self
     where
@@ -185,7 +202,8 @@ impl<R> Config<R> {
         let cluster = self.settings.cluster.wrapping_add(number);
         let count = u8::try_from(members.len()).unwrap_or(u8::MAX);
         let settings = Settings { cluster, members: count, ..self.settings.clone() };
-        Self::of_members(self.rules.clone(), self.me, settings, members)
+        let config = Self::of_members(self.rules.clone(), self.me, settings, members);
+        Self { is_searched: self.is_searched, ..config }
     }
 
     /// Returns the nodes of the cluster.

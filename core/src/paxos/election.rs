@@ -16,10 +16,11 @@
 //! gives up and does not run again for some rounds, because another node may reach the missing nodes or not
 //! need them.
 //!
-//! Safety does not depend on this file. Time is counted in rounds; the host chooses their lengths at random
-//! within the configured range.
+//! Safety does not depend on this file. Time is counted in rounds. The host chooses their lengths at random
+//! within the configured range, and a slow cluster extends them (`pace`).
 
 use super::message::{Ballot, Body, Timer};
+use super::pace::Pace;
 use super::rules::{ReplyCount, Rules};
 use super::{Config, Paxos, Role, StepDownReason};
 use crate::consensus::{App, LogSlot};
@@ -28,8 +29,11 @@ use crate::{Context, NodeId, NodeMap, NodeSet, StableHash};
 /// This node's view of the election.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub(super) struct Election {
-    /// The number of the current heartbeat round in this life.
-    heartbeat_round: u64,
+    /// The number of the current tick in this life. Each question names its tick.
+    pub(super) tick: u64,
+    /// The measured speed of the cluster. It has no effect in a search, which never extends a round.
+    #[stable_hash(skip)]
+    pub(super) pace: Pace,
     /// False if the node may have forgotten which ballots it used.
     pub(super) may_lead: bool,
     /// The ballot in which this node leads or intends to lead, if any.
@@ -58,30 +62,38 @@ pub(super) struct ElectionView {
 impl Election {
     /// Returns the state after boot. The owner of the last promised ballot probably leads, but has not answered yet.
     pub(super) fn new(members: NodeSet, promised: Ballot) -> Self {
+        let node_count = members.iter().last().map_or(0, |last| last.0 + 1);
         Self {
-            heartbeat_round: 0,
+            tick: 0,
+            pace: Pace::new(node_count),
             may_lead: true,
             candidacy: Ballot::NONE,
             elected: promised,
             is_happy: false,
             abstain_rounds: 0,
-            views: NodeMap::new(members.iter().last().map_or(0, |last| last.0 + 1), |_| None),
+            views: NodeMap::new(node_count, |_| None),
             applied_at_round_start: LogSlot::ZERO,
         }
     }
 
     /// Stores another node's answer. Returns false if it is ignored, because it belongs to an earlier round.
     pub(super) fn on_tell(&mut self, from: NodeId, round: u64, view: ElectionView) -> bool {
-        let is_current = self.is_current_round(round);
+        // An answer with a later tick was meant for an earlier life.
+        let is_latest = round <= self.tick && self.pace.on_answer(from, round);
+        let is_current = is_latest && self.is_current_round(round);
         if is_current {
             self.views[from] = Some(view);
         }
         is_current
     }
 
-    /// Returns true if answers for this round still count.
-    pub(super) const fn is_current_round(&self, round: u64) -> bool {
-        round == self.heartbeat_round
+    /// Returns true if answers to the question of this tick still count.
+    pub(super) const fn is_current_round(&self, tick: u64) -> bool {
+        tick <= self.tick && self.tick - tick < self.pace.tick_of_round
+    }
+
+    pub(super) fn answered_nodes(&self) -> NodeSet {
+        self.received_views().map(|(node, _)| node).collect()
     }
 
     /// Abandons a ballot. To lead again, this node must be elected with a new one.
@@ -158,7 +170,7 @@ impl Election {
         }
         self.is_happy = self.accepts_leader(&config.rules, is_quorum);
         let is_any_happy = self.received_views().any(|(_, view)| view.is_happy);
-        let is_connected = is_quorum(self.received_views().map(|(node, _)| node).collect());
+        let is_connected = is_quorum(self.answered_nodes());
         let may_run = is_fit_to_lead && self.abstain_rounds == 0;
         self.abstain_rounds = self.abstain_rounds.saturating_sub(1);
         if may_run && config.rules.may_take_over(self.is_happy, is_any_happy, is_connected) {
@@ -178,12 +190,14 @@ impl Election {
 }
 
 impl<A: App, R: Rules> Paxos<A, R> {
+    /// A node that is not fit still follows the election, because clients ask it for the leader.
+    pub(super) fn is_fit_to_lead(&self, config: &Config<R>) -> bool {
+        self.election.may_lead && self.disk_works(config)
+    }
+
     /// Ends a heartbeat round and begins the next one.
-    #[inline(never)]
     pub(super) fn on_round_end(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
-        self.acceptor.on_round_end();
-        // A node that may not lead still follows the election, because clients ask it for the leader.
-        let is_fit_to_lead = self.election.may_lead && self.disk_works(config);
+        let is_fit_to_lead = self.is_fit_to_lead(config);
         self.election.evaluate_round(config, self.acceptor.promised, is_fit_to_lead);
         if self.election.may_lead {
             self.step_down_if_necessary(config, cx);
@@ -203,18 +217,19 @@ impl<A: App, R: Rules> Paxos<A, R> {
 
     /// Asks every other node for its view, and arms the timer for the end of the round.
     pub(super) fn begin_round(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
-        self.election.heartbeat_round = self.election.heartbeat_round.saturating_add(1);
+        self.election.tick = self.election.tick.saturating_add(1);
+        self.election.pace.begin_round();
         for (_, view) in self.election.views.iter_mut() {
             *view = None;
         }
-        Self::broadcast(config, &Body::Ask { round: self.election.heartbeat_round }, cx);
+        Self::broadcast(config, &Body::Ask { round: self.election.tick }, cx);
         cx.arm(Timer::Round, config.settings().heartbeat);
     }
 
     /// Answers with this node's view. A node that cannot promise, because it lost its data or its disk hangs,
     /// stays silent: an answer would let others count it towards a majority.
     pub(super) fn on_ask(
-        &self,
+        &mut self,
         config: &Config<R>,
         from: NodeId,
         round: u64,
@@ -223,10 +238,24 @@ impl<A: App, R: Rules> Paxos<A, R> {
         if !self.acceptor.is_voter || !self.disk_works(config) {
             return;
         }
+        if self.election.pace.disk_timeout > 0 {
+            self.defer_ask(config, from, round, cx);
+        } else {
+            self.tell(config, from, round, cx);
+        }
+    }
+
+    pub(super) fn tell(
+        &self,
+        config: &Config<R>,
+        to: NodeId,
+        round: u64,
+        cx: &mut Context<'_, Self>,
+    ) {
         let Election { candidacy, elected, is_happy: happy, .. } = self.election;
         let chosen_upto = self.last_applied;
         let body = Body::Tell { round, candidacy, elected, happy, chosen_upto };
-        Self::send(config, from, body, cx);
+        Self::send(config, to, body, cx);
     }
 
     /// Gives up this node's ballot if the election has moved on to a higher one, if no majority answered for several

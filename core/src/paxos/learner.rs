@@ -155,7 +155,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
 
     /// Stores a chosen entry. It may replace an accepted one. If it shows that a higher ballot has overtaken this
     /// leader, the leader gives up. Returns false if the slot is too far above the start of the log.
-    fn store_chosen(
+    pub(super) fn store_chosen(
         &mut self,
         config: &Config<R>,
         slot: LogSlot,

@@ -276,7 +276,7 @@ pub enum Timer {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum Ticket {
-    /// Makes the records found at boot durable.
+    /// Makes the records found at boot durable. Later syncs with this ticket only measure a slow disk.
     Booted,
     /// Makes one copy of the promise durable.
     Promised {

@@ -6,6 +6,7 @@
 //! | --- | --- |
 //! | `boot` | rebuilds the state from the disk |
 //! | `election` | chooses the leader in heartbeat rounds |
+//! | `pace` | extends the rounds while links, disks or nodes are slow |
 //! | `prepare`, `phase1_results` | phase 1, once per ballot for all slots |
 //! | `replicate`, `acceptor` | phase 2, once per slot |
 //! | `learner` | applies chosen entries in order and fetches missing ones |
@@ -36,7 +37,8 @@
 //! **Guarantees.** Agreement does not depend on time: no two nodes apply different entries in one slot. No
 //! applied entry is lost while a majority keeps its disks. The machine reads the clock only if it uses leases, or if an
 //! earlier life may have granted some. With leases, reads from the leader's state are linearizable. If some node
-//! reaches a majority and links stop changing, a leader is elected within a few rounds and stays.
+//! reaches a majority and links stop changing, a leader is elected within a few rounds and stays. That also holds if
+//! links, disks or nodes are slower than the settings assume.
 //!
 //! **Differences from the literature:**
 //! - Only heartbeats grant leases, not accepts, so no log entry waits for a clock reading. While a grant is
@@ -55,7 +57,7 @@
 //!   never votes, grants or proposes again under its name. A node that lost single entries still votes, and
 //!   reports which ones it lost.
 //! - If a disk completes no sync for more than `settings.stall_rounds` rounds, its node neither counts itself towards a
-//!   majority nor runs for leader.
+//!   majority nor runs for leader. If the sync completes after all, the node waits longer for the next one.
 //!
 //! **Not implemented:** forwarding of requests (clients follow the leader hint); several
 //! entries in one accept message.
@@ -73,6 +75,7 @@ mod learner;
 mod lease;
 mod log;
 pub mod message;
+mod pace;
 mod phase1_results;
 mod prepare;
 pub mod record;
@@ -128,9 +131,12 @@ pub const PROBES: &[&str] = &[
     "paxos/lease-read-through-log",
     "paxos/one-bad-copy",
     "paxos/quarantined",
+    "paxos/recovered-chosen-slots",
     "paxos/recovered-undecided-slot",
     "paxos/repeated-request-answered",
+    "paxos/round-extended",
     "paxos/slot-left-open",
+    "paxos/slow-disk",
     "paxos/snapshot-installed",
     "paxos/stale-accept",
     "paxos/stale-accept-below-snapshot",
@@ -201,7 +207,7 @@ impl<A: App, R: Rules> Machine for Paxos<A, R> {
             Input::Disk { ticket, outcome: DiskOutcome::Failed(error) } => {
                 Self::on_sync_failed(config, ticket, error, cx);
             }
-            Input::Timer(Timer::Round) => self.on_round_end(config, cx),
+            Input::Timer(Timer::Round) => self.on_tick(config, cx),
             Input::Call { id, call } => self.on_call(config, id, call, cx),
             // The machine reads nothing after boot, and its processes do not talk within a node.
             Input::Disk { outcome: DiskOutcome::Read(_), .. }
@@ -291,12 +297,16 @@ impl<A: App, R: Rules> Paxos<A, R> {
 
     /// Continues after a sync. The ticket tells which records it made durable.
     fn on_synced(&mut self, config: &Config<R>, ticket: Ticket, cx: &mut Context<'_, Self>) {
+        if !self.disk_works(config) {
+            self.on_late_sync(config, cx);
+        }
         self.acceptor.on_synced();
         match ticket {
             Ticket::Accepted { ballot, slot } => self.on_accept_durable(config, ballot, slot, cx),
             Ticket::Promised { copy, ballot } => {
                 self.on_promise_copy_durable(config, copy, ballot, cx)
             }
+            Ticket::Booted if self.acceptor.is_boot_synced => self.answer_deferred_ask(config, cx),
             Ticket::Booted => self.on_boot_synced(config, cx),
             Ticket::Snapshot { applied } => self.on_snapshot_durable(config, applied, cx),
             Ticket::Pointer { applied } => self.on_pointer_durable(config, applied, cx),
@@ -333,8 +343,9 @@ impl<A: App, R: Rules> Paxos<A, R> {
 
     /// Returns true if the disk still completes syncs. While it hangs, this node cannot act as an acceptor, so
     /// neither other nodes nor the node itself may count on its vote.
-    const fn disk_works(&self, config: &Config<R>) -> bool {
-        self.acceptor.stalled_round_count <= config.settings().stall_rounds
+    fn disk_works(&self, config: &Config<R>) -> bool {
+        let timeout = config.settings().stall_rounds.max(self.election.pace.disk_timeout);
+        self.acceptor.stalled_tick_count <= timeout
     }
 
     /// Returns the ballot that this node prepares or leads in.

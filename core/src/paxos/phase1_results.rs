@@ -36,6 +36,9 @@ pub(super) struct Phase1Results<A: App> {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 struct SlotResult<A: App> {
     best: Option<BestEntry<A>>,
+    /// The nodes that accepted the best entry in its ballot. A search does not use them.
+    #[stable_hash(skip)]
+    acceptors: NodeSet,
     /// The nodes that accepted the best entry in this very ballot, which already counts as a vote.
     votes: NodeSet,
     /// The nodes that may have lost their entry for this slot. Their promises do not count here.
@@ -108,6 +111,7 @@ impl<A: App> Phase1Results<A> {
             self.last_reported = self.last_reported.max(report.slot);
             let slot_result = self.slots.entry(report.slot).or_insert(SlotResult {
                 best: None,
+                acceptors: NodeSet::EMPTY,
                 votes: NodeSet::EMPTY,
                 nodes_with_loss: NodeSet::EMPTY,
             });
@@ -141,6 +145,15 @@ impl<A: App> Phase1Results<A> {
     fn results_from(&self, start: LogSlot) -> impl Iterator<Item = &SlotResult<A>> {
         let later = self.slots.iter().rev().take_while(move |(slot, _)| **slot >= start);
         later.map(|(_, slot_result)| slot_result)
+    }
+
+    /// Returns the entry of `slot` if the promises show that it is chosen: a node says so, or a majority has accepted it in
+    /// one ballot. A promise is sent only after a sync, so the acceptances that it reports are durable.
+    pub(super) fn chosen_entry(&self, slot: LogSlot, members: NodeSet) -> Option<&LogEntry<A>> {
+        let slot_result = self.slots.get(&slot)?;
+        let best = slot_result.best.as_ref()?;
+        let is_chosen = best.ballot.is_none() || slot_result.acceptors.is_majority_of(members);
+        is_chosen.then_some(&best.entry)
     }
 
     /// Returns the leader's next step for `slot`, given the promises so far.
@@ -195,6 +208,11 @@ impl<A: App> SlotResult<A> {
             }
         };
         let is_same_entry = self.best.as_ref().is_some_and(|best| best.entry == *entry);
+        if self.best.as_ref().is_some_and(|best| best.ballot == accepted_in) {
+            self.acceptors.insert(from);
+        } else if is_better {
+            self.acceptors = [from].into_iter().collect();
+        }
         if is_better {
             if !is_same_entry {
                 self.votes = NodeSet::EMPTY;

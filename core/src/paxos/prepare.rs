@@ -138,8 +138,31 @@ impl<A: App, R: Rules> Paxos<A, R> {
             self.fetch(config, phase1.snapshot_source, cx);
             return;
         }
+        let old_slot_count = phase1.last_reported.distance_from(self.last_applied);
+        if old_slot_count > config.recovery_window() && Self::adapts(config, cx) {
+            self.apply_reported_entries(config, cx);
+        }
         if let Role::Candidate(candidate) = core::mem::replace(&mut self.role, Role::Follower) {
             self.become_leader(config, candidate.ballot, candidate.phase1, cx);
+        }
+    }
+
+    /// Applies the first entries that the promises show to be chosen, so that they need no phase 2.
+    ///
+    /// After a restart of all nodes, that is nearly the whole log since the last snapshot. The entries stay applied if this
+    /// ballot fails, and the other nodes fetch them in batches. For a few slots, phase 2 informs those nodes sooner.
+    fn apply_reported_entries(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
+        let previously_applied = self.last_applied;
+        let mut slot = previously_applied.next();
+        while let Role::Candidate(candidate) = &self.role
+            && let Some(entry) = candidate.phase1.chosen_entry(slot, config.members()).cloned()
+            && self.store_chosen(config, slot, &entry, cx)
+        {
+            slot = slot.next();
+        }
+        self.apply_chosen(config, cx);
+        if self.last_applied > previously_applied {
+            cx.probe("paxos/recovered-chosen-slots");
         }
     }
 

@@ -124,8 +124,8 @@ impl<A: App, R: Rules> Paxos<A, R> {
     /// Proposes the entries found in phase 1, for each slot with enough valid promises.
     ///
     /// A slot stays open while too many of the promising nodes have lost its entry, or while a snapshot is missing
-    /// here. This function runs again after each new promise and each applied entry. Phase 1 ends when no slot is
-    /// open any more. Meanwhile the leader already proposes new commands in later slots.
+    /// here. It also waits until it is within the window. This function runs again after each new promise and each applied
+    /// entry. Phase 1 ends when no slot is open any more. Meanwhile the leader already proposes new commands in later slots.
     pub(super) fn propose_open_slots(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
         let Role::Leader(leader) = &mut self.role else {
             return;
@@ -141,7 +141,13 @@ impl<A: App, R: Rules> Paxos<A, R> {
         if is_snapshot_missing {
             self.fetch(config, phase1.snapshot_source, cx);
         } else {
-            for slot in (first_unapplied.0..=last_reported.0).map(LogSlot) {
+            let mut end = last_reported.next();
+            let end_of_window = first_unapplied.plus(config.recovery_window());
+            if end > end_of_window && Self::adapts(config, cx) {
+                end = end_of_window;
+                is_waiting = true;
+            }
+            for slot in (first_unapplied.0..end.0).map(LogSlot) {
                 is_waiting |= !self.propose_open_slot(config, ballot, slot, &phase1, cx);
             }
         }

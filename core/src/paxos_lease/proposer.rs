@@ -9,7 +9,7 @@ use super::message::{Ballot, Message, Timer};
 use super::record::SavedTerms;
 use super::rules::Rules;
 use super::{Config, PaxosLease};
-use crate::{Context, Deadline, LocalTime, NodeId, ReplyCount, StableHash};
+use crate::{Context, Deadline, LocalTime, NodeId, ReplyCount, Span, StableHash, Window};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub(super) struct Proposer {
@@ -18,6 +18,12 @@ pub(super) struct Proposer {
     pub(super) attempt: Option<Attempt>,
     /// The lease held here. It may have expired since the last step.
     pub(super) held_lease: Option<HeldLease>,
+    /// An attempt that the next one has ended, while an answer to it could still be in time for its lease.
+    #[stable_hash(skip)]
+    abandoned: Option<Attempt>,
+    /// The time that an attempt needs according to late answers. It only sets a timer, which a search fires at any time.
+    #[stable_hash(skip)]
+    slow_attempt_time: Span,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
@@ -59,9 +65,11 @@ impl<R: Rules> PaxosLease<R> {
         now: LocalTime,
         cx: &mut Context<'_, Self>,
     ) {
-        cx.arm(Timer::Attempt, config.settings().attempt);
-        if self.proposer.attempt.take().is_some() {
+        cx.arm(Timer::Attempt, self.pause_between_attempts(config));
+        if let Some(attempt) = self.proposer.attempt.take() {
             cx.probe("paxos-lease/attempt-abandoned");
+            self.proposer.abandoned.take_if(|earlier| earlier.requested_until.is_passed(now));
+            self.proposer.abandoned.get_or_insert(attempt);
         }
         let me = config.me();
         let renewed_ballot = self.held_ballot(config, now);
@@ -97,6 +105,30 @@ impl<R: Rules> PaxosLease<R> {
         }
     }
 
+    /// Returns the configured pause, or a longer one in which each node has room for a slow attempt.
+    fn pause_between_attempts(&self, config: &Config<R>) -> Window {
+        let configured = config.settings().attempt;
+        let min = self.proposer.slow_attempt_time;
+        if min <= configured.min {
+            return configured;
+        }
+        let room = min.times(u64::from(config.settings().members) + 1);
+        Window { min, max: configured.max.max(room) }
+    }
+
+    /// Measures the answer of another node. An answer to an abandoned attempt shows that attempts need more time, and a fast
+    /// answer shows that they no longer do. No attempt needs more time than its lease lasts.
+    fn measure_answer(&mut self, config: &Config<R>, ballot: Ballot, now: LocalTime) {
+        let hold = config.terms().hold();
+        let took = |attempt: Attempt| hold - attempt.requested_until.remaining(now);
+        let proposer = &mut self.proposer;
+        if let Some(attempt) = proposer.abandoned.take_if(|attempt| attempt.ballot == ballot) {
+            proposer.slow_attempt_time = took(attempt).times(3).min(hold);
+        } else if let Some(attempt) = proposer.attempt.filter(|attempt| attempt.ballot == ballot) {
+            proposer.slow_attempt_time = took(attempt).times(3).min(proposer.slow_attempt_time);
+        }
+    }
+
     /// Handles the answer of an acceptor, which may be this node's own.
     pub(super) fn on_answer(
         &mut self,
@@ -106,6 +138,11 @@ impl<R: Rules> PaxosLease<R> {
         now: LocalTime,
         cx: &mut Context<'_, Self>,
     ) {
+        if let Message::Promise { ballot, .. } | Message::Accepted { ballot } = answer
+            && from != config.me()
+        {
+            self.measure_answer(config, ballot, now);
+        }
         match answer {
             Message::Promise { ballot, live } => {
                 self.on_promise(config, from, ballot, live, now, cx)

@@ -1,8 +1,9 @@
 //! The configuration of a node, validated once.
 
 use super::Log;
-use crate::leadership::{self, ProcessLayout};
-use crate::{Machine, NodeId, Span, Window};
+use crate::leadership::{self, ProcessLayout, RoleName};
+use crate::{Machine, NodeId, NodeSet, Span, Window};
+use alloc::vec::Vec;
 use core::fmt;
 
 /// The settings of a deployment. [`Config::new`] checks them.
@@ -54,6 +55,8 @@ pub struct Config<R> {
     settings: Settings,
     loss_policy: LossPolicy,
     has_library_process: bool,
+    groups: Vec<NodeSet>,
+    further_roles: Vec<RoleName>,
     /// The configuration of the replicated log, if this node keeps it.
     log: Option<<Log as Machine>::Config>,
     /// The configuration of the service that elects the director, if the recovery follows a role.
@@ -125,7 +128,17 @@ impl<R> Config<R> {
             return Err(ConfigError::Patience);
         }
         let loss_policy = LossPolicy::default();
-        Ok(Self { rules, me, settings, loss_policy, has_library_process: false, log, roles: None })
+        Ok(Self {
+            rules,
+            me,
+            settings,
+            loss_policy,
+            has_library_process: false,
+            groups: Vec::new(),
+            further_roles: Vec::new(),
+            log,
+            roles: None,
+        })
     }
 
     /// Lets the service that leads the role "fault management" direct the recovery. Each node that keeps the log must
@@ -135,6 +148,36 @@ impl<R> Config<R> {
     pub fn with_roles(self, roles: leadership::Config<leadership::CorrectRules>) -> Self {
         let form = ProcessLayout::LibraryAndStore;
         Self { roles: Some(leadership::Config { form, ..roles }), ..self }
+    }
+
+    /// Lets the services that elect the director also stand for these roles. The director leaves them to other services.
+    #[must_use]
+    pub fn with_further_roles(self, further_roles: Vec<RoleName>) -> Self {
+        Self { further_roles, ..self }
+    }
+
+    /// Returns the roles beside that of the director.
+    #[must_use]
+    pub fn further_roles(&self) -> &[RoleName] {
+        &self.further_roles
+    }
+
+    /// Names the sets of nodes that may fail together, such as racks. The two copies of a checkpoint are then in different
+    /// sets, unless one set must have more than half of the ranks.
+    ///
+    /// A set with most of the nodes is ignored if it contains another set. Otherwise, a site would hide its racks.
+    #[must_use]
+    pub fn with_groups(self, sets: Vec<NodeSet>) -> Self {
+        let mut groups = sets.clone();
+        groups.retain(|group| {
+            let has_inner = sets.iter().any(|inner| inner != group && inner.is_subset(*group));
+            !has_inner || group.len() * 2 <= u32::from(self.settings.nodes)
+        });
+        Self { groups, ..self }
+    }
+
+    pub(super) fn groups(&self) -> &[NodeSet] {
+        &self.groups
     }
 
     /// Sets the policy for lost nodes. All nodes must have the same policy.

@@ -41,8 +41,8 @@ struct Connections {
     completed: Option<CompletedStep>,
     /// The newest state that this node has saved.
     own_saved: JobState,
-    /// The states that each rank has saved, without those before `all_saved`.
-    saved: LiteMap<Rank, BTreeSet<JobState>>,
+    /// The ranks that have saved each state, without the states before `all_saved`.
+    saved: LiteMap<JobState, BTreeSet<Rank>>,
     /// The newest state that all ranks have saved.
     all_saved: JobState,
     /// The weights of the first rank, once known.
@@ -332,13 +332,18 @@ impl Connections {
         is_repeated: bool,
         cx: &mut Cx<'_, R>,
     ) {
-        let ranks = Rank::all(self.nodes.len());
-        let contributions = ranks.filter_map(|rank| self.contributions.get(&(step, rank)).copied());
-        let contributions: Vec<_> = contributions.collect();
-        let missing_count = self.nodes.len() - contributions.len();
+        // This runs for each contribution, so it must not go through all ranks.
+        let position = |step| {
+            let (Ok(index) | Err(index)) = self.contributions.find_index(&(step, Rank(0)));
+            index
+        };
+        let missing_count = self.nodes.len().saturating_sub(position(step + 1) - position(step));
         if !config.rules.is_reduced(missing_count, is_repeated) {
             return;
         }
+        let ranks = Rank::all(self.nodes.len());
+        let contributions = ranks.filter_map(|rank| self.contributions.get(&(step, rank)).copied());
+        let contributions: Vec<_> = contributions.collect();
         let total = Total::of(self.epoch, step, &contributions);
         let own_contributions = self.own_contributions(config, step);
         self.completed = Some(CompletedStep { step, own_contributions, total });
@@ -358,15 +363,13 @@ impl Connections {
 
     /// Records that a rank has entered the barrier of a state, which means that it has saved the state.
     fn record_saved<R: Rules>(&mut self, config: &Config<R>, rank: Rank, state: JobState) {
-        if state.step <= self.all_saved.step || !self.saved.entry(rank).or_default().insert(state) {
+        if state.step <= self.all_saved.step {
             return;
         }
-        let entered_count = self.saved.values().filter(|states| states.contains(&state)).count();
-        if config.rules.is_passed(entered_count, self.nodes.len()) {
+        let ranks = self.saved.entry(state).or_default();
+        if ranks.insert(rank) && config.rules.is_passed(ranks.len(), self.nodes.len()) {
             // The states of earlier steps no longer matter.
-            for (_, states) in self.saved.iter_mut() {
-                states.retain(|other| other.step >= state.step);
-            }
+            self.saved.retain(|other, _| other.step >= state.step);
             self.all_saved = state;
         }
     }

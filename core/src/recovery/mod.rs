@@ -100,7 +100,7 @@ use crate::paxos::{self, Paxos};
 use crate::starts::{self, CountsStarts, StartNumber};
 use crate::{
     Context, Deadline, DiskImage, DiskPlace, Input, Layered, Layers, LocalTime, Machine, Never,
-    NodeId, NodePart, ProcessId, Volume, Window,
+    NodeId, NodePart, ProcessId, Span, Volume, Window,
 };
 use alloc::boxed::Box;
 use core::fmt;
@@ -280,6 +280,18 @@ impl<R: Rules> Recovery<R> {
     #[must_use]
     pub fn term(&self, now: LocalTime) -> Option<u64> {
         self.manager()?.term(now)
+    }
+
+    /// Like [`Self::term`], for one of [`Config::further_roles`].
+    #[must_use]
+    pub fn term_in(&self, role: leadership::RoleName, now: LocalTime) -> Option<u64> {
+        self.manager()?.term_in(role, now)
+    }
+
+    /// Returns the time by which this service has lengthened its timeouts for one epoch, because the cluster was slow.
+    #[must_use]
+    pub fn extra_wait(&self, config: &Config<R>) -> Span {
+        self.manager().map_or(Span::ZERO, |manager| manager.extra_wait(config))
     }
 
     /// Returns true if this is the fault management service of `node` and its table contains the node's present start.

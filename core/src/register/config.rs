@@ -15,6 +15,7 @@ pub struct Settings {
     /// that finds an interrupted write reads again after the same time.
     pub again: Window,
     /// The number of tries before a coordinator aborts the operation. A try ends when the retry timer fires.
+    /// The coordinator multiplies this number while answers prove to take longer.
     pub tries: u8,
 }
 

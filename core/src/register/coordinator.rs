@@ -8,6 +8,9 @@ use super::{Config, Register, UPPER_CALL};
 use crate::{CallId, Context, NodeId, OpaqueValue, ReplyCount, StableHash};
 use alloc::vec::Vec;
 
+/// The tries after which a call counts as slow. At the usual speed, it needs at most one.
+const SLOW_CALL_TRIES: u32 = 2;
+
 /// A call in progress.
 #[derive(Clone, Debug, PartialEq, Eq, StableHash)]
 pub(super) struct Operation<V> {
@@ -17,7 +20,10 @@ pub(super) struct Operation<V> {
     pub(super) round: Round,
     answers: Answers<V>,
     /// The number of times that the retry timer has fired for this call.
-    try_count: u8,
+    try_count: u32,
+    /// The number of reads that have found an unfinished write. With the configured tries, `try_count` is never lower.
+    #[stable_hash(skip)]
+    unsettled_count: u8,
 }
 
 /// The request that a call currently makes to the bricks.
@@ -102,7 +108,15 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
         // `start_round` replaces this round by a new one.
         let round = Round { restart: self.starts.current, number: 0 };
         let answers = Answers::none();
-        self.operations.push(Operation { id, call, phase, round, answers, try_count: 0 });
+        self.operations.push(Operation {
+            id,
+            call,
+            phase,
+            round,
+            answers,
+            try_count: 0,
+            unsettled_count: 0,
+        });
         self.start_round(config, id, phase, cx);
     }
 
@@ -183,6 +197,9 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
         let mut operations = self.operations.iter_mut();
         let operation = operations.find(|operation| rules.counts_answer(operation.round, round));
         let Some(operation) = operation else {
+            if round.restart == self.starts.current {
+                self.patience.on_late_answer(round.number, self.last_round);
+            }
             // Late answers of this life are not rare: a round ends before the last brick has answered.
             if self.operations.iter().any(|operation| operation.round.number == round.number) {
                 cx.probe("register/stale-answer-with-reused-number");
@@ -193,7 +210,7 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
         };
         let is_read = matches!(operation.phase, Phase::Read { .. });
         operation.answers.add(from, ok, state, is_read);
-        let Operation { id, call, phase, answers, .. } = *operation;
+        let Operation { id, call, phase, answers, try_count, .. } = *operation;
         let is_quorum = |replies| rules.is_quorum(replies, config.settings().bricks);
         match phase {
             Phase::Read { .. } if is_quorum(answers.accepted) => {
@@ -207,9 +224,11 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
                 self.on_ordered(config, id, call, timestamp, answers.newest_state.value, cx);
             }
             Phase::Write { reply, .. } if is_quorum(answers.accepted) => {
+                self.patience.on_written(try_count, config.settings().tries);
                 self.finish_operation(id, reply, cx);
             }
             Phase::Order { .. } | Phase::Write { .. } if is_quorum(answers.received) => {
+                self.is_upper_call_outrun |= id == UPPER_CALL && try_count >= SLOW_CALL_TRIES;
                 self.finish_operation(id, Reply::Aborted, cx);
             }
             Phase::Order { .. } | Phase::Write { .. } => {}
@@ -282,20 +301,28 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
         let operation = self.operations.iter_mut().find(|operation| operation.id == id);
         let Some(operation) = operation else { return };
         operation.try_count += 1;
-        let Operation { call, phase, answers, try_count, .. } = *operation;
-        if try_count >= config.settings().tries {
+        let Operation { call, phase, round, answers, try_count, .. } = *operation;
+        if try_count >= self.patience.tries(config.settings().tries) {
+            self.patience.on_given_up(round.number);
             return self.finish_operation(id, Reply::Aborted, cx);
         }
-        let Phase::Read { previous_highest } = phase else {
-            return self.send_requests(config, id, cx);
+        let previous_highest = match phase {
+            Phase::Read { previous_highest }
+                if config.rules.is_quorum(answers.received, config.settings().bricks) =>
+            {
+                previous_highest
+            }
+            _ if self.patience.repeats_requests(try_count) => {
+                return self.send_requests(config, id, cx);
+            }
+            _ => return,
         };
-        if !config.rules.is_quorum(answers.received, config.settings().bricks) {
-            return self.send_requests(config, id, cx);
-        }
+        operation.unsettled_count = operation.unsettled_count.saturating_add(1);
         // The bricks disagree. If the previous read found the same timestamp, the writer has probably crashed.
         // Recovering earlier would abort writers that are still active.
-        let must_recover =
-            previous_highest == Some(answers.highest_timestamp) || try_count >= RECOVER_AFTER_TRIES;
+        let must_recover = previous_highest == Some(answers.highest_timestamp)
+            || operation.unsettled_count >= RECOVER_AFTER_TRIES
+            || try_count >= self.patience.tries(RECOVER_AFTER_TRIES);
         let phase = if must_recover && config.rules.recovers() {
             Phase::Order { timestamp: self.next_timestamp(config, call.block()) }
         } else {

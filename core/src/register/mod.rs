@@ -43,6 +43,7 @@ mod coordinator;
 mod display;
 mod explore;
 mod message;
+mod patience;
 pub mod record;
 pub mod rules;
 
@@ -53,6 +54,7 @@ pub use rules::{CorrectRules, Rules};
 
 use self::brick::StoredBlock;
 use self::coordinator::Operation;
+use self::patience::Patience;
 use crate::starts::StartCounter;
 use crate::{
     CallId, Context, DiskError, DiskImage, DiskOutcome, Input, Machine, Never, NodeId, OpaqueValue,
@@ -91,6 +93,12 @@ pub struct Register<V, R> {
     last_round: u32,
     /// The value of the block after the last call of a layer above that was not aborted.
     upper_value: Option<V>,
+    /// True if the last call of a layer above was slow, and another coordinator got in its way.
+    #[stable_hash(skip)]
+    pub(crate) is_upper_call_outrun: bool,
+    /// The factor for the tries of a call. It only postpones the end of a call, which a search may do anyway.
+    #[stable_hash(skip)]
+    patience: Patience,
     #[stable_hash(skip)]
     rules: PhantomData<fn() -> R>,
 }
@@ -119,6 +127,8 @@ impl<V: OpaqueValue, R: Rules> Machine for Register<V, R> {
             highest_counter: 0,
             last_round: 0,
             upper_value: None,
+            is_upper_call_outrun: false,
+            patience: Patience::new(),
             rules: PhantomData,
         }
     }
@@ -216,6 +226,7 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
         cx: &mut Context<'_, Self>,
     ) {
         self.operations.retain(|operation| operation.id != UPPER_CALL);
+        self.is_upper_call_outrun = false;
         self.on_call(config, UPPER_CALL, call, cx);
     }
 
@@ -230,6 +241,12 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
     pub fn upper_call(&self) -> Option<Call<V>> {
         let mut operations = self.operations.iter();
         operations.find(|operation| operation.id == UPPER_CALL).map(|operation| operation.call)
+    }
+
+    /// Returns the factor by which this coordinator multiplies its tries, because answers have come after it gave up.
+    #[must_use]
+    pub const fn slowdown(&self) -> u32 {
+        self.patience.factor
     }
 
     /// Returns the calls in progress.

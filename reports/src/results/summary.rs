@@ -83,6 +83,9 @@ pub struct ScenarioSummary {
     /// The changes of members that the scenario asks for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     changes: Option<PlannedChanges>,
+    /// The longest outage of a run that passed, if it was long.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    long_outage_ns: Option<u64>,
     /// The counts on which the verdict is based.
     tally: VerdictTally,
     /// True if the runs had real processes, so that their times are real.
@@ -173,6 +176,7 @@ impl ScenarioSummary {
             probes: BTreeSet::new(),
             first_inconclusive: None,
             changes: PlannedChanges::of(scenario),
+            long_outage_ns: None,
             tally: VerdictTally::new(scenario),
             live: false,
             requires_sometimes: false,
@@ -249,6 +253,19 @@ impl ScenarioSummary {
             return [self.undecided(), 0, 0];
         }
         [self.failed, self.inconclusive, self.silent]
+    }
+
+    pub(crate) fn long_outage_ns(&self) -> Option<u64> {
+        self.long_outage_ns.filter(|_| !self.expects_failure())
+    }
+
+    /// Returns the words that follow the verdict if a run has passed in spite of a long outage.
+    pub(crate) fn outage_remark(&self) -> String {
+        let Some(nanos) = self.long_outage_ns() else {
+            return String::new();
+        };
+        let limit = if self.runs > 1 { "up to " } else { "" };
+        format!(", but no client was served for {limit}{}", crate::formatting::format_time(nanos))
     }
 
     /// Returns true if every requested seed was run.
@@ -359,6 +376,10 @@ impl ScenarioSummary {
         *self.observed.entry(observed).or_default() += 1;
         self.events = self.events.saturating_add(outcome.events);
         self.virtual_ns = self.virtual_ns.saturating_add(outcome.virtual_ns);
+        if record.judgement.verdict == Verdict::Passed {
+            let outage = outcome.latency.long_outage(outcome.virtual_ns);
+            self.long_outage_ns = self.long_outage_ns.max(outage.map(|time| time.as_nanos()));
+        }
         for property in &outcome.properties {
             add_property(&mut self.properties, PropertySum::of(property));
         }
@@ -390,6 +411,7 @@ impl ScenarioSummary {
         ] {
             *sum = sum.saturating_add(added);
         }
+        self.long_outage_ns = self.long_outage_ns.max(other.long_outage_ns);
         self.seeds.count = self.runs;
         if let Some(parts) = &other.seeds_of_parts {
             self.seeds_of_parts.get_or_insert_default().extend(parts);

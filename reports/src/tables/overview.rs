@@ -57,9 +57,10 @@ impl Overview {
         Self {
             verdict: Text::command_verdict(results.command_verdict()),
             totals: format!(
-                "{}: {}",
+                "{}: {}{}",
                 format_count(all.len() as u64, "scenario"),
-                count_scenarios(all.iter())
+                count_scenarios(all.iter()),
+                longest_outage(all)
             ),
             effort: format!(
                 "{}, {}, {} of {}",
@@ -129,6 +130,17 @@ impl Overview {
     }
 }
 
+/// Returns the words that follow the totals if runs have passed in spite of a long outage.
+fn longest_outage(all: &[ScenarioSummary]) -> String {
+    match (all, all.iter().max_by_key(|summary| summary.long_outage_ns())) {
+        ([only], _) => only.outage_remark(),
+        (_, Some(worst)) if worst.long_outage_ns().is_some() => {
+            format!("{} in {}", worst.outage_remark(), worst.case.path)
+        }
+        _ => String::new(),
+    }
+}
+
 /// Returns a sentence with one example, and a row for each scenario that had such runs.
 fn inconclusive_runs(all: &[ScenarioSummary]) -> (Option<Text>, Section) {
     let firsts = all.iter().filter_map(|it| Some((it, it.first_inconclusive.as_ref()?)));
@@ -165,7 +177,9 @@ fn scenario_row(summary: &ScenarioSummary, link: Option<String>) -> Vec<Text> {
         Some(Verdict::Passed) if summary.expects_failure() => {
             format!("as expected, {}{caveats}", case.expectation)
         }
-        Some(Verdict::Passed) => describe_held(&summary.properties) + &caveats,
+        Some(Verdict::Passed) => {
+            describe_held(&summary.properties) + &summary.outage_remark() + &caveats
+        }
         _ if summary.explanations.iter().any(|it| it.reduced.is_some()) => {
             format!("before the reduction, {}", cut(&reasons::of_scenario(summary)))
         }

@@ -7,7 +7,7 @@
 //! | `table` | a summary of the table of roles, and the reasons for its changes |
 //! | `programs`, `kill_time` | the node's `regent lead` processes |
 //! | `clock_lag` | converts deadlines to the clock of a `regent lead` |
-//! | `silences` | lets sessions expire although the service keeps restarting |
+//! | `silences` | reads a file of earlier releases |
 //! | `drains` | the orders of `regent drain` |
 //! | `membership`, `spare`, `probe` | the part of a member and of a new node in `regent members` |
 //! | `connections` | the local socket, with a thread for each connection |
@@ -41,6 +41,7 @@ use crate::{address, log};
 use hooks::Hooks;
 use interregnum_core::ProcessId;
 use interregnum_core::leadership::RoleName;
+use interregnum_host::internal::fill_empty_slots;
 use interregnum_host::{ClusterSettings, ConnectionCounters, Node, now};
 use kill_time::KillTimeFile;
 use programs::Programs;
@@ -66,7 +67,11 @@ pub(crate) fn serve(place: &Place, args: &ServeArgs) -> Outcome {
     if start::is_without_id(&cluster, &own)? {
         spare::await_id((&cluster, &keys), &own, address)?;
     }
-    let folder = start::open_data(&cluster, &own)?.with_synced_count();
+    let mut folder = start::open_data(&cluster, &own)?.with_synced_count();
+    fill_empty_slots(
+        &mut folder,
+        silences::as_records(&cluster.log_folder(&name), cluster.number()),
+    );
     let node = folder.identity().process.node;
     let life = folder.life();
     let election = Election::new(node, cluster.founder_count(), cluster.settings.term);
@@ -111,8 +116,6 @@ fn start_chores(shared: &Arc<Shared>, counters: Arc<ConnectionCounters>) {
     let node = shared.node;
     let saver = Arc::clone(shared);
     thread::spawn(move || saver.keep_file_current());
-    let watcher = Arc::clone(shared);
-    thread::spawn(move || watcher.add_up_silences());
     thread::spawn(move || report_connection_problems(&roster, &counters));
     let waiting = Arc::clone(shared);
     thread::spawn(move || {

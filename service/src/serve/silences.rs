@@ -1,74 +1,64 @@
-//! Adds up the silence of each node over the starts of this service.
+//! Reads the file in which earlier releases have added up the silence of each node over the starts of the service.
 //!
-//! The election forgets at each start how long a node has been silent. If all services restarted more often than once in a
-//! term, no session would ever expire. So a file keeps the time for which this node has seen no later renewal. The time
-//! between two starts does not count, so the sum is never too long, even after a restart of the computer. An older or
-//! damaged file only prolongs the wait, so the file is never synced.
+//! The election now stores these times among its own records. It finds those of the file until it has written newer ones.
 
-use super::state::Shared;
-use crate::election::{beat, duration, encode_expiry};
-use interregnum_core::consensus::RequestId;
+use crate::election::Record;
 use interregnum_core::encoded::{checksum, decode, encode};
+use interregnum_core::internal::Silence;
 use interregnum_core::leadership::SessionId;
-use interregnum_core::{CallId, NodeId, Span};
-use interregnum_host::now;
+use interregnum_core::{DiskPlace, NodeId, Span};
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::Path;
-use std::{fs, thread};
 
 /// The time for which each renewal has been the last one, by its node, its session and its number.
 type Silences = BTreeMap<(NodeId, SessionId, u64), Span>;
 
-impl Shared {
-    /// Stores the silences, and reports the sessions that have expired over several starts. Never returns.
-    pub(super) fn add_up_silences(&self) {
-        let path = self.cluster.log_folder(&self.own.name).join("silences");
-        let cluster = self.cluster.number();
-        let earlier = read(&path, cluster).unwrap_or_default();
-        let mut stored = earlier.clone();
-        // The log ignores a request unless its number exceeds those of all earlier starts.
-        let mut request = u64::from(self.life.0) << 32;
-        loop {
-            thread::sleep(duration(beat(self.cluster.settings.term)));
-            let Some(sessions) = self.lock().table.open_sessions(now()) else { continue };
-            let mut silences = Silences::new();
-            for (node, session, mut silence) in sessions {
-                let renewal = (node, session.id, session.seq);
-                if let Some(before) = earlier.get(&renewal) {
-                    silence = session.lasts.min(silence + *before);
-                    if silence == session.lasts {
-                        request += 1;
-                        let call = encode_expiry(self.node, RequestId(request), node, &session);
-                        self.control.call(CallId(0), call);
-                    }
-                }
-                // While all nodes renew in time, nothing is written.
-                if silence > beat(session.lasts).times(2) {
-                    silences.insert(renewal, silence.min(session.lasts));
-                }
-            }
-            if silences != stored {
-                write(&path, cluster, &silences);
-                stored = silences;
-            }
+/// Returns the file of this data folder as records of the election.
+pub(super) fn as_records(folder: &Path, cluster: u64) -> Vec<(DiskPlace, Vec<u8>)> {
+    let bytes = fs::read(folder.join("silences")).unwrap_or_default();
+    let mut records = Vec::new();
+    for silence in parse(&bytes, cluster).unwrap_or_default() {
+        for (index, record) in (0..).zip(silence.records()) {
+            let record = encode::<Record>(&record).expect("a record has an encoding");
+            records.push((silence.place().offset(index), record));
         }
     }
+    records
 }
 
-/// Returns `None` if the file is missing or damaged, or if it belongs to another cluster or generation.
-fn read(path: &Path, cluster: u64) -> Option<Silences> {
-    let bytes = fs::read(path).ok()?;
+/// Returns `None` if the file is damaged, or if it belongs to another cluster or generation. That only prolongs a wait.
+fn parse(bytes: &[u8], cluster: u64) -> Option<Vec<Silence>> {
     let (content, check) = bytes.split_last_chunk()?;
     if checksum(content) != u32::from_le_bytes(*check) {
         return None;
     }
     let (owner, silences) = decode::<(u64, Silences)>(content)?;
-    (owner == cluster).then_some(silences)
+    let to_silence =
+        |((node, session, renewal), length)| Silence { node, session, renewal, length };
+    (owner == cluster).then(|| silences.into_iter().map(to_silence).collect())
 }
 
-fn write(path: &Path, cluster: u64, silences: &Silences) {
-    let mut bytes = encode(&(cluster, silences)).expect("numbers have an encoding");
-    let check = checksum(&bytes);
-    bytes.extend(check.to_le_bytes());
-    let _ = fs::write(path, bytes);
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use interregnum_core::starts::StartNumber;
+
+    #[test]
+    fn the_file_of_an_earlier_release_becomes_records() {
+        // Cluster 7 has one silence: node 2, start 3, no lapse, renewal 41, and 100 ns.
+        let mut bytes = vec![7, 1, 2, 3, 0, 41, 100];
+        bytes.extend(checksum(&bytes).to_le_bytes());
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join("silences"), &bytes).unwrap();
+
+        let session = SessionId { start: StartNumber(3), lapses: 0 };
+        let silence = Silence { node: NodeId(2), session, renewal: 41, length: Span::nanos(100) };
+        let records = as_records(folder.path(), 7);
+        let decoded = records.iter().map(|(_, record)| decode::<Record>(record).unwrap());
+        assert_eq!(Vec::from_iter(decoded), silence.records());
+        assert_eq!(records[0].0, silence.place());
+        assert_eq!(as_records(folder.path(), 8), []);
+        assert_eq!(parse(&bytes[1..], 7), None);
+    }
 }

@@ -165,16 +165,6 @@ impl Table {
         session.filter(|session| session.is_open && self.has_caught_up())
     }
 
-    /// Returns each open session with the time since this start first saw its last renewal, or `None` until this node has
-    /// caught up.
-    pub(super) fn open_sessions(&self, now: LocalTime) -> Option<Vec<(NodeId, Session, Span)>> {
-        if !self.has_caught_up() {
-            return None;
-        }
-        let open = self.sessions.iter().filter(|(_, (session, _))| session.is_open);
-        Some(open.map(|(node, (session, at))| (*node, *session, now.since(*at))).collect())
-    }
-
     /// Returns the term of a node whose session is established, and whose last renewal is at most two beats old.
     pub(super) fn term_if_renewed_in_time(&self, node: NodeId, now: LocalTime) -> Option<Span> {
         let (session, at) = self.sessions.get(&node)?;

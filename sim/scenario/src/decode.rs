@@ -115,14 +115,12 @@ fn report_and_correct(
             let Some(field) = named_field.or_else(|| document.field_at(offset)) else {
                 return false;
             };
-            let mistake = document
-                .mistake_at(
-                    field.value.start(),
-                    byte_range(&field.name.range()),
-                    format!("unknown field {}", quote(&name)),
-                )
-                .with_help(suggest_name(&name, "known here", known.iter().copied()));
-            mistakes.push(mistake);
+            let message = format!("unknown field {}", quote(&name));
+            let mistake =
+                document.mistake_at(field.value.start(), byte_range(&field.name.range()), message);
+            let help = place_beside_kind(&mistake.path)
+                .or_else(|| suggest_name(&name, "known here", known.iter().copied()));
+            mistakes.push(mistake.with_help(help));
             return corrections.skipped.insert(field.value.start());
         }
         MistakeKind::Other { message, help } => {
@@ -137,6 +135,14 @@ fn report_and_correct(
         }
     }
     offset != root && corrections.skipped.insert(offset)
+}
+
+/// Names the right place of a field of all faults that stands inside a kind, as in `faults[0].crash.for`.
+fn place_beside_kind(path: &str) -> Option<String> {
+    let (_, within_fault) = path.strip_prefix("faults[")?.split_once("].")?;
+    let (kind, field) = within_fault.split_once('.')?;
+    let is_of_all_faults = ["at", "for", "every", "when"].contains(&field);
+    is_of_all_faults.then(|| format!("`{field}` belongs beside `{kind}`, not inside it"))
 }
 
 fn has_skipped_field(object: Option<&Object<'_>>, corrections: &Corrections) -> bool {

@@ -1,15 +1,18 @@
 //! A scenario as a file has it, and the conversion from and to [`Scenario`].
 //!
-//! A file can say more than the released types have room for: `chaos.kinds` may list a [`NamedKind`], and a field may be given
-//! with its default value. A `Scenario` keeps these facts under reserved keys of `workload`. Only this module knows the keys,
-//! and no file contains them.
+//! A file can say more than the released types have room for: `chaos.kinds` may list a [`NamedKind`], a field may be given with
+//! its default value, links may differ, and faults may repeat. A `Scenario` keeps these facts under reserved keys of `workload`.
+//! Only this module knows the keys, and no file contains them.
 
+use crate::repetition::ListedFault;
 use crate::scenario::{default_max_events, deserialize_node_count, is_default_max_events};
 use crate::search::{ExploreSettings, SearchStep};
 use crate::{
-    AnyKind, CalmPhase, Chaos, ChaosKind, ChaosLimits, ChaosSettings, Clocks, Cluster, Disks,
-    Duration, Expectation, Fault, NamedKind, Network, NodeSettings, Scenario, Seed,
+    AnyKind, CalmPhase, Chaos, ChaosKind, ChaosLimits, ChaosSettings, Clocks, Cluster, Delay,
+    DelayTable, Disks, Duration, Expectation, Fault, GroupDelay, NamedKind, Network, NodeSettings,
+    Ratio, Repetition, Scenario, Seed,
 };
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
@@ -18,16 +21,20 @@ const KINDS_KEY: &str = "$chaos.kinds";
 const EXACT_KEY: &str = "$chaos.exact";
 const NODES_KEY: &str = "$cluster.nodes";
 const RATE_KEY: &str = "$clocks.rate_ppm";
-const RESERVED_KEYS: &[&str] = &[KINDS_KEY, EXACT_KEY, NODES_KEY, RATE_KEY];
+const DELAYS_KEY: &str = "$network.between";
+const EVERY_KEY: &str = "$faults.every";
+const RESERVED_KEYS: &[&str] = &[KINDS_KEY, EXACT_KEY, NODES_KEY, RATE_KEY, DELAYS_KEY, EVERY_KEY];
 
 /// The fields of [`Scenario`], which documents them and gives their schema. `F` is the form of the faults.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields, expecting = "struct Scenario")]
+#[serde(bound(deserialize = "ListedFault<F>: Deserialize<'de>"))]
 pub(crate) struct ScenarioInFile<F> {
     #[serde(rename = "$schema", default, skip_serializing_if = "Option::is_none")]
     schema: Option<String>,
     version: u32,
-    title: String,
+    #[serde(default)]
+    title: Option<String>,
     #[serde(default)]
     why: String,
     system: String,
@@ -44,7 +51,7 @@ pub(crate) struct ScenarioInFile<F> {
     #[serde(default, skip_serializing_if = "Map::is_empty")]
     workload: Map<String, Value>,
     #[serde(default)]
-    network: Network,
+    network: NetworkInFile,
     #[serde(default)]
     disks: Option<Disks>,
     #[serde(default)]
@@ -52,7 +59,7 @@ pub(crate) struct ScenarioInFile<F> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     duration: Option<Duration>,
     #[serde(default = "Vec::new", skip_serializing_if = "Vec::is_empty")]
-    faults: Vec<F>,
+    faults: Vec<ListedFault<F>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     chaos: Option<ChaosInFile>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -81,6 +88,29 @@ struct ClusterInFile {
 
 fn given_node_count<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u8>, D::Error> {
     deserialize_node_count(deserializer).map(Some)
+}
+
+/// The network while no fault affects it.
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default, expecting = "struct Network")]
+#[schemars(rename = "Network")]
+pub(crate) struct NetworkInFile {
+    /// The time that a message travels. Each message has its own random delay, so messages can overtake each other.
+    delay: Delay,
+    /// Other delays between some of `cluster.groups`. Default timeouts follow the slowest link.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    between: Vec<GroupDelay>,
+    /// The share of messages that are lost.
+    loss: Ratio,
+    /// The share of messages that are delivered twice.
+    duplicate: Ratio,
+}
+
+impl Default for NetworkInFile {
+    fn default() -> Self {
+        let Network { delay, loss, duplicate } = Network::default();
+        Self { delay, between: Vec::new(), loss, duplicate }
+    }
 }
 
 /// The fields of [`Clocks`].
@@ -164,6 +194,42 @@ impl Scenario {
         workload
     }
 
+    /// Returns `network.between` with the delay of the other links. The field `network.delay` then covers the delays of all
+    /// links. If that field has been changed, it alone counts.
+    #[must_use]
+    pub fn delay_table(&self) -> Option<DelayTable> {
+        let table = DelayTable::deserialize(self.workload.get(DELAYS_KEY)?).ok()?;
+        (table.envelope() == self.network.delay).then_some(table)
+    }
+
+    /// Gives links different delays, or removes these differences.
+    pub fn set_delay_table(&mut self, table: Option<DelayTable>) {
+        self.workload.remove(DELAYS_KEY);
+        if let Some(table) = table.filter(|table| !table.between.is_empty()) {
+            self.network.delay = table.envelope();
+            self.workload.insert(DELAYS_KEY.to_owned(), json!(table));
+        }
+    }
+
+    /// Returns the field `every` of the listed faults, by their indices. A fault whose index or time has been changed no longer
+    /// repeats.
+    #[must_use]
+    pub fn repetitions(&self) -> BTreeMap<usize, Repetition> {
+        let stored = self.workload.get(EVERY_KEY).and_then(|it| Vec::deserialize(it).ok());
+        let mut repetitions = BTreeMap::new();
+        for (index, at, every) in stored.unwrap_or_default() {
+            if self.faults.get::<usize>(index).is_some_and(|fault| fault.at == at) {
+                repetitions.insert(index, every);
+            }
+        }
+        repetitions
+    }
+
+    /// Lets each listed fault occur only once.
+    pub fn clear_repetitions(&mut self) {
+        self.workload.remove(EVERY_KEY);
+    }
+
     /// Returns true if each seed may choose the number of nodes.
     #[must_use]
     pub fn draws_node_count(&self) -> bool {
@@ -213,6 +279,15 @@ impl<F: From<Fault>> From<Scenario> for ScenarioInFile<F> {
         let kinds = scenario.random_kinds();
         let keeps_defaults = scenario.seed.is_some() && !scenario.given_defaults().is_empty();
         let exact = scenario.has_exact_kinds();
+        let Network { delay, loss, duplicate } = scenario.network;
+        let (delay, between) =
+            scenario.delay_table().map_or((delay, Vec::new()), |it| (it.usual, it.between));
+        let repetitions = scenario.repetitions();
+        let mut faults = Vec::new();
+        for (index, fault) in scenario.faults.iter().enumerate() {
+            let every = repetitions.get(&index).copied();
+            faults.push(ListedFault { fault: F::from(fault.clone()), every });
+        }
         let nodes = if scenario.draws_node_count() { None } else { Some(scenario.cluster.nodes) };
         let rate_ppm =
             if scenario.draws_clock_rate() { None } else { Some(scenario.clocks.rate_ppm) };
@@ -227,7 +302,7 @@ impl<F: From<Fault>> From<Scenario> for ScenarioInFile<F> {
         Self {
             schema: scenario.schema,
             version: scenario.version,
-            title: scenario.title,
+            title: Some(scenario.title),
             why: scenario.why,
             system: scenario.system,
             mutant: scenario.mutant,
@@ -236,11 +311,11 @@ impl<F: From<Fault>> From<Scenario> for ScenarioInFile<F> {
             settings: scenario.settings,
             node_settings: scenario.node_settings,
             workload,
-            network: scenario.network,
+            network: NetworkInFile { delay, between, loss, duplicate },
             disks: Some(scenario.disks),
             clocks: ClocksInFile { rate_ppm, wall_offset: scenario.clocks.wall_offset },
             duration: scenario.duration,
-            faults: scenario.faults.into_iter().map(F::from).collect(),
+            faults,
             chaos,
             beyond: scenario.beyond,
             explore: scenario.explore,
@@ -270,10 +345,15 @@ impl From<ScenarioInFile<Fault>> for Scenario {
         let is_earlier_finding = file.is_earlier_finding();
         let ClusterInFile { nodes, groups } = file.cluster;
         let ClocksInFile { rate_ppm, wall_offset } = file.clocks;
+        let NetworkInFile { delay, between, loss, duplicate } = file.network;
+        let mut repetitions = Vec::new();
+        for (index, listed) in file.faults.iter().enumerate() {
+            repetitions.extend(listed.every.map(|every| (index, listed.fault.at, every)));
+        }
         let mut scenario = Self {
             schema: file.schema,
             version: file.version,
-            title: file.title,
+            title: file.title.unwrap_or_else(|| format!("A scenario for {}", file.system)),
             why: file.why,
             system: file.system,
             mutant: file.mutant,
@@ -282,11 +362,11 @@ impl From<ScenarioInFile<Fault>> for Scenario {
             settings: file.settings,
             node_settings: file.node_settings,
             workload: file.workload,
-            network: file.network,
+            network: Network { delay, loss, duplicate },
             disks: file.disks.unwrap_or_default(),
             clocks: Clocks { rate_ppm: rate_ppm.unwrap_or(0), wall_offset },
             duration: file.duration,
-            faults: file.faults,
+            faults: file.faults.into_iter().map(|listed| listed.fault).collect(),
             chaos: None,
             beyond: file.beyond,
             explore: file.explore,
@@ -295,6 +375,10 @@ impl From<ScenarioInFile<Fault>> for Scenario {
             expect: file.expect,
             max_events: file.max_events,
         };
+        scenario.set_delay_table(Some(DelayTable { usual: delay, between }));
+        if !repetitions.is_empty() {
+            scenario.workload.insert(EVERY_KEY.to_owned(), json!(repetitions));
+        }
         if let Some(ChaosInFile { lasts, limits, settings, kinds, exact, .. }) = file.chaos {
             if exact {
                 scenario.make_kinds_exact();
@@ -393,6 +477,20 @@ mod tests {
         for (scenario, is_drawn) in [(open, true), (given, false)] {
             let written: Scenario = serde_json::from_str(&to_formatted_json(&scenario)).unwrap();
             assert_eq!([written.draws_node_count(), written.draws_clock_rate()], [is_drawn; 2]);
+        }
+    }
+
+    #[test]
+    fn repetitions_and_delays_between_groups_are_written_back_and_count_for_the_hash() {
+        let crash = json!({ "target": "all" });
+        let faults = json!([{ "at": "1s", "crash": crash }, { "at": "2s", "every": { "mean": "1s" }, "crash": crash }]);
+        let network =
+            json!({ "delay": "1ms", "between": [{ "groups": ["a", "b"], "delay": "40ms" }] });
+        for scenario in [with("faults", faults), with("network", network)] {
+            let written: Scenario = serde_json::from_str(&to_formatted_json(&scenario)).unwrap();
+            assert_eq!(written.workload, scenario.workload);
+            let plain = Scenario { workload: Map::new(), ..scenario.clone() };
+            assert_ne!(scenario_hash(&plain), scenario_hash(&scenario));
         }
     }
 

@@ -11,6 +11,7 @@ mod compat;
 mod constructors;
 mod decode;
 mod decode_error;
+mod delay_table;
 mod document;
 mod fault;
 mod file_form;
@@ -21,12 +22,14 @@ mod members;
 mod mistake;
 mod quantity;
 mod reader;
+mod repetition;
 mod scenario;
 pub mod search;
 mod target;
 mod validation;
 
 pub use decode::decode_settings;
+pub use delay_table::{DelayTable, GroupDelay};
 pub use fault::{
     AffectedDisks, AnyKind, Chaos, ChaosKind, ChaosLimits, ChaosSettings, ClockRate, ClockStep,
     CloggedLinks, CommandKind, Crash, DamagedRecords, DiskErrors, DiskOperation, Fault,
@@ -42,11 +45,18 @@ pub use members::{MemberChange, Members};
 pub use mistake::{Mistake, join_mistakes};
 pub use quantity::{Delay, Duration, Ratio, Seed};
 pub use reader::{MAX_FAULTS, MAX_FILE_BYTES, ScenarioReader};
+pub use repetition::Repetition;
 pub use scenario::{
     CalmPhase, Clocks, Cluster, Disks, Expectation, ExpectedResult, Network, NodeSettings, Scenario,
 };
 pub use target::{Target, split_role_and_part};
 pub use validation::{ScenarioChecker, SystemNames};
+
+/// Items for the built-in systems. They may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::quantity::{allow_duration, read_range};
+}
 
 /// Returns `name` as a step of a JSON path: `.name`, or `["odd name"]` if it needs quotes.
 #[must_use]

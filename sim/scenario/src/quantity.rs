@@ -3,12 +3,15 @@
 
 use interregnum_core::{Span, StableHash};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::value::{MapAccessDeserializer, StrDeserializer};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::borrow::Cow;
 use std::fmt;
+use std::marker::PhantomData;
 use std::str::FromStr;
 
-/// A duration of at most 100 years: a decimal number with one of the units ns, us or µs, ms, s, m or min, h, d.
+/// A duration of at most 100 years: a decimal number with one of the units ns, us or µs, ms, s, m or min, h, d. Several parts
+/// add up if each has a smaller unit than the one before, as in `1m30s`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub struct Duration(pub Span);
 
@@ -34,13 +37,15 @@ impl Ratio {
 }
 
 /// A seed: a decimal number, or `0x` and up to 16 hex digits. It is written as text because some JSON readers do not
-/// keep all 64 bits of a number.
+/// keep all 64 bits of a number. A JSON number is accepted, too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Seed(pub u64);
 
 /// A random delay with an exponential distribution: at least `min`, on average `mean`, at most `max`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, expecting = "a delay such as {\"min\": \"1ms\", \"mean\": \"4ms\"}")]
+/// One duration stands for a constant delay.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(transform = allow_duration)]
 pub struct Delay {
     /// The shortest delay.
     pub min: Duration,
@@ -59,7 +64,80 @@ impl Delay {
     }
 }
 
-const EXPECTED_SEED: &str = "a seed in double quotes, such as \"42\" or \"0x2a\"";
+impl<'de> Deserialize<'de> for Delay {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        #[derive(Deserialize)]
+        #[serde(deny_unknown_fields)]
+        struct Fields {
+            min: Duration,
+            mean: Duration,
+            max: Option<Duration>,
+        }
+        let expected = "a delay such as \"5ms\" or {\"min\": \"1ms\", \"mean\": \"4ms\"}";
+        Ok(match DurationOr::read(deserializer, expected)? {
+            DurationOr::Duration(time) => Self { min: time, mean: time, max: Some(time) },
+            DurationOr::Fields(Fields { min, mean, max }) => Self { min, mean, max },
+        })
+    }
+}
+
+/// A value that a file gives as one duration, or as an object. Unlike an untagged enum, it keeps the position of a mistake.
+pub(crate) enum DurationOr<T> {
+    Duration(Duration),
+    Fields(T),
+}
+
+impl<'de, T: Deserialize<'de>> DurationOr<T> {
+    pub(crate) fn read<D: Deserializer<'de>>(
+        deserializer: D,
+        expected: &'static str,
+    ) -> Result<Self, D::Error> {
+        struct BothForms<T>(&'static str, PhantomData<T>);
+        impl<'de, T: Deserialize<'de>> de::Visitor<'de> for BothForms<T> {
+            type Value = DurationOr<T>;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str(self.0)
+            }
+
+            fn visit_str<E: de::Error>(self, text: &str) -> Result<Self::Value, E> {
+                Duration::deserialize(StrDeserializer::new(text)).map(DurationOr::Duration)
+            }
+
+            fn visit_map<A: de::MapAccess<'de>>(self, map: A) -> Result<Self::Value, A::Error> {
+                T::deserialize(MapAccessDeserializer::new(map)).map(DurationOr::Fields)
+            }
+        }
+        deserializer.deserialize_any(BothForms(expected, PhantomData))
+    }
+}
+
+/// Reads the ends of a range from an object with `min` and `max`, or from one duration.
+///
+/// # Errors
+/// Fails for any other value.
+pub fn read_range<'de, D: Deserializer<'de>>(deserializer: D) -> Result<[Duration; 2], D::Error> {
+    #[derive(Deserialize)]
+    #[serde(deny_unknown_fields)]
+    struct Range {
+        min: Duration,
+        max: Duration,
+    }
+    Ok(match DurationOr::read(deserializer, "a duration, or an object with `min` and `max`")? {
+        DurationOr::Duration(time) => [time, time],
+        DurationOr::Fields(Range { min, max }) => [min, max],
+    })
+}
+
+/// Lets the schema of an object also accept one duration. Each keyword applies to only one of the two types.
+pub fn allow_duration(schema: &mut Schema) {
+    schema.insert("type".to_owned(), serde_json::json!(["object", "string"]));
+    schema.insert("pattern".to_owned(), DURATION_PATTERN.into());
+}
+
+const DURATION_PATTERN: &str =
+    "^(\\s*[0-9]+(\\.[0-9]+)?\\s*(ns|us|\u{b5}s|\u{3bc}s|ms|s|m|min|h|d))+$";
+const EXPECTED_SEED: &str = "a seed such as 42 or \"0x2a\"";
 const EXPECTED_DURATION: &str =
     "a duration such as \"250ms\" or \"1.5s\" (ns, us or µs, ms, s, m or min, h, d)";
 const EXPECTED_RATIO: &str = "a share such as \"1%\", \"0.5%\" or \"250ppm\", at most \"100%\"";
@@ -108,24 +186,42 @@ impl FromStr for Duration {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let (number, unit) = split_unit(text);
-        let unit = match unit {
-            "ns" => Span::nanos(1),
-            // The micro sign and the Greek letter look the same.
-            "us" | "\u{b5}s" | "\u{3bc}s" => Span::micros(1),
-            "ms" => Span::millis(1),
-            "s" => Span::secs(1),
-            "m" | "min" => Span::secs(60),
-            "h" => Span::secs(3600),
-            "d" => Span::secs(86_400),
-            _ => return Err(EXPECTED_DURATION),
-        };
-        match parse_decimal(number, unit.as_nanos()).map(Span::nanos) {
-            Err(NumberError::Malformed) => Err(EXPECTED_DURATION),
-            Ok(span) if span <= MAX_DURATION => Ok(Self(span)),
-            Ok(_) | Err(NumberError::TooLarge) => Err("a duration of at most 100 years"),
+        const TOO_LONG: &str = "a duration of at most 100 years";
+        let mut total = Span::ZERO;
+        let mut previous_unit = Span::MAX;
+        let mut rest = text;
+        loop {
+            let (number, after_number) = split_unit(rest);
+            let next_part = after_number.find(|c: char| c.is_ascii_digit());
+            let (name, after_unit) = after_number.split_at(next_part.unwrap_or(after_number.len()));
+            let unit = unit_named(name.trim_end()).filter(|unit| *unit < previous_unit);
+            let unit = unit.ok_or(EXPECTED_DURATION)?;
+            match parse_decimal(number, unit.as_nanos()) {
+                Ok(nanos) => total = total + Span::nanos(nanos),
+                Err(NumberError::Malformed) => return Err(EXPECTED_DURATION),
+                Err(NumberError::TooLarge) => return Err(TOO_LONG),
+            }
+            if after_unit.is_empty() {
+                return if total <= MAX_DURATION { Ok(Self(total)) } else { Err(TOO_LONG) };
+            }
+            previous_unit = unit;
+            rest = after_unit;
         }
     }
+}
+
+fn unit_named(name: &str) -> Option<Span> {
+    Some(match name {
+        "ns" => Span::nanos(1),
+        // The micro sign and the Greek letter look the same.
+        "us" | "\u{b5}s" | "\u{3bc}s" => Span::micros(1),
+        "ms" => Span::millis(1),
+        "s" => Span::secs(1),
+        "m" | "min" => Span::secs(60),
+        "h" => Span::secs(3600),
+        "d" => Span::secs(86_400),
+        _ => return None,
+    })
 }
 
 impl FromStr for Ratio {
@@ -180,7 +276,7 @@ impl fmt::Display for Ratio {
 }
 
 macro_rules! impl_text_format {
-    ($ty:ident, $name:literal, $expected:expr, $pattern:literal) => {
+    ($ty:ident, $expected:expr, $pattern:expr, $types:tt $(, $from_number:expr)?) => {
         impl<'de> Deserialize<'de> for $ty {
             fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
                 struct QuantityVisitor;
@@ -196,8 +292,16 @@ macro_rules! impl_text_format {
                             E::invalid_value(de::Unexpected::Str(text), &expected)
                         })
                     }
+
+                    $(fn visit_u64<E: de::Error>(self, number: u64) -> Result<$ty, E> {
+                        Ok($from_number(number))
+                    })?
                 }
-                deserializer.deserialize_str(QuantityVisitor)
+                if deserializer.is_human_readable() {
+                    deserializer.deserialize_any(QuantityVisitor)
+                } else {
+                    deserializer.deserialize_str(QuantityVisitor)
+                }
             }
         }
 
@@ -213,23 +317,24 @@ macro_rules! impl_text_format {
             }
 
             fn schema_name() -> Cow<'static, str> {
-                $name.into()
+                stringify!($ty).into()
             }
 
             fn json_schema(_: &mut SchemaGenerator) -> Schema {
-                json_schema!({ "type": "string", "pattern": $pattern, "description": $expected })
+                json_schema!({ "type": $types, "pattern": $pattern, "description": $expected })
             }
         }
     };
 }
+impl_text_format!(Duration, EXPECTED_DURATION, DURATION_PATTERN, "string");
+impl_text_format!(Ratio, EXPECTED_RATIO, r"^\s*[0-9]+(\.[0-9]+)?\s*(%|ppm)$", "string");
 impl_text_format!(
-    Duration,
-    "Duration",
-    EXPECTED_DURATION,
-    "^\\s*[0-9]+(\\.[0-9]+)?\\s*(ns|us|\u{b5}s|\u{3bc}s|ms|s|m|min|h|d)$"
+    Seed,
+    EXPECTED_SEED,
+    r"^([0-9]+|0x[0-9a-fA-F]{1,16})$",
+    ["string", "integer"],
+    Seed
 );
-impl_text_format!(Ratio, "Ratio", EXPECTED_RATIO, r"^\s*[0-9]+(\.[0-9]+)?\s*(%|ppm)$");
-impl_text_format!(Seed, "Seed", EXPECTED_SEED, r"^([0-9]+|0x[0-9a-fA-F]{1,16})$");
 
 #[cfg(test)]
 mod tests {
@@ -252,7 +357,12 @@ mod tests {
         for micros in ["250us", "250\u{b5}s", "250\u{3bc}s"] {
             assert_eq!(span(micros), Ok(Span::micros(250)), "{micros}");
         }
-        assert_eq!(span("1.5 min"), Ok(Span::secs(90)));
+        for text in ["1.5 min", "1m30s", "1 min 30 s", "1m29s1000ms"] {
+            assert_eq!(span(text), Ok(Span::secs(90)), "{text}");
+        }
+        for wrong in ["1m30", "30s1m", "1s1s", "1m-1s", "1m.5s", "36600d25h"] {
+            assert!(span(wrong).is_err(), "{wrong}");
+        }
         assert_eq!("0.5%".parse(), Ok(Ratio::ppm(5_000)));
         assert_eq!("100%".parse(), Ok(Ratio::ONE));
         assert!("100.1%".parse::<Ratio>().is_err() && "0.00001%".parse::<Ratio>().is_err());

@@ -50,6 +50,12 @@ impl<'t> ScenarioReader<'t> {
         self.document.look_up(path, &self.corrections.skipped).missing.is_some()
     }
 
+    /// Returns true if the file has a wrong value at this path.
+    #[must_use]
+    pub fn has_mistake_at(&self, path: &str) -> bool {
+        self.mistakes.iter().any(|mistake| mistake.path == path)
+    }
+
     /// Returns true if no mistake has been found.
     #[must_use]
     pub const fn is_clean(&self) -> bool {

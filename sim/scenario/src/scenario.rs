@@ -22,6 +22,7 @@ pub struct Scenario {
     #[schemars(range(min = 1, max = 1))]
     pub version: u32,
     /// A short title, shown in reports.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub title: String,
     /// The purpose of the scenario: what it means if it fails.
     #[serde(default)]
@@ -49,6 +50,7 @@ pub struct Scenario {
     pub workload: serde_json::Map<String, serde_json::Value>,
     /// Delay, loss and duplication of messages while no fault affects the network.
     #[serde(default)]
+    #[schemars(with = "crate::file_form::NetworkInFile")]
     pub network: Network,
     /// The speed of the disks while no fault affects them.
     #[serde(default)]

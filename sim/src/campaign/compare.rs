@@ -134,6 +134,8 @@ impl<'r> Comparison<'r> {
         let faults: Vec<_> = (0..).zip(&conditions.faults).filter_map(comparable_fault).collect();
         let measure = |(number, entry): (usize, &ComparedSystem<'_>)| {
             let mut scenario = with_conditions_of(&conditions, &entry.scenario, faults.clone());
+            scenario.clear_repetitions();
+            scenario.set_delay_table(conditions.delay_table());
             let left_out_faults = remove_impossible_faults(&mut scenario, entry.system);
             let outcome = prepare(entry, number, &scenario)?.run(seed);
             let mut measured = Measurements::of(&outcome);

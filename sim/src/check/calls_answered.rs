@@ -111,7 +111,8 @@ impl<M: Machine> Check<M> for CallsAnswered {
         match event {
             Event::Calm { core } => {
                 self.healed = Some(*core);
-                self.watched_until = now.after(self.calm_length);
+                self.bound = self.bound + view.calm_allowance();
+                self.watched_until = now.after(self.calm_length + view.calm_allowance());
                 self.unanswered_calls.retain(|_, call| core.contains(call.node));
                 for (_, call) in self.unanswered_calls.iter_mut() {
                     call.due_since = now;

@@ -18,6 +18,8 @@ pub struct ClientsServed<M: Machine> {
     calm_since: Option<TrueTime>,
     /// True if the faults left no nodes that must serve again.
     is_excused: bool,
+    /// The time by which the limit is longer in this run.
+    allowance: Span,
     /// True after the first call of the run. A search has no calm phase, so this tells none of its states apart.
     has_clients: bool,
     unanswered_calls: BTreeSet<CallId>,
@@ -39,6 +41,7 @@ impl<M: Machine> ClientsServed<M> {
             is_answer: None,
             calm_since: None,
             is_excused: false,
+            allowance: Span::ZERO,
             has_clients: false,
             unanswered_calls: BTreeSet::new(),
             awaited_clients: BTreeSet::new(),
@@ -58,7 +61,7 @@ impl<M: Machine> ClientsServed<M> {
     }
 
     fn report_late(&mut self, took: Span, report: &mut Report) {
-        let bound = self.counts.bound.unwrap_or(Span::ZERO);
+        let bound = self.counts.bound.unwrap_or(Span::ZERO) + self.allowance;
         let limit = if took > bound {
             format!("the limit is {bound}")
         } else {
@@ -109,6 +112,7 @@ impl<M: Machine> Check<M> for ClientsServed<M> {
         let Some(calm_since) = self.calm_since else {
             if let Event::Calm { core } = event {
                 self.is_excused = core.is_empty();
+                self.allowance = view.calm_allowance();
                 if !self.is_excused {
                     self.calm_since = Some(now);
                 }
@@ -131,7 +135,7 @@ impl<M: Machine> Check<M> for ClientsServed<M> {
                 self.counts.exercised(now);
                 self.counts.took = Some(took);
                 self.unanswered_calls.clear();
-                if self.counts.bound.is_some_and(|bound| took > bound) {
+                if self.counts.bound.is_some_and(|bound| took > bound + self.allowance) {
                     self.report_late(took, report);
                 }
             }

@@ -5,7 +5,7 @@ use crate::cluster::clock::TrueTime;
 use interregnum_core::starts::CountsStarts;
 use interregnum_core::{
     Deadline, DiskPlace, DiskSlot, Layered, LocalTime, Machine, NodeId, NodeSet, ProcessId,
-    SlotContent,
+    SlotContent, Span,
 };
 use std::fmt::{self, Debug};
 
@@ -164,6 +164,12 @@ impl<'a, M: Machine> View<'a, M> {
         self.cluster.hardware().disks_late_until().max(self.now)
     }
 
+    /// Returns [`System::calm_allowance`](crate::system::System::calm_allowance) once the calm phase has begun, and zero before.
+    #[must_use]
+    pub fn calm_allowance(self) -> Span {
+        self.cluster.hardware().calm_allowance()
+    }
+
     /// Returns true if the disk of `node` was ever replaced by a blank one.
     #[must_use]
     pub fn had_disk_replaced(self, node: NodeId) -> bool {
@@ -208,6 +214,7 @@ trait Hardware {
     fn is_stopped(&self, process: ProcessId) -> bool;
     fn start_count(&self, process: ProcessId) -> u32;
     fn disks_late_until(&self) -> TrueTime;
+    fn calm_allowance(&self) -> Span;
     fn had_disk_replaced(&self, node: NodeId) -> bool;
     fn is_disk_up(&self, disk: NodeId) -> bool;
     fn is_connected(&self, from: NodeId, to: NodeId) -> bool;
@@ -237,6 +244,10 @@ impl<M: Machine> Hardware for Cluster<M> {
 
     fn disks_late_until(&self) -> TrueTime {
         self.disks_late_until
+    }
+
+    fn calm_allowance(&self) -> Span {
+        self.calm_allowance
     }
 
     fn had_disk_replaced(&self, node: NodeId) -> bool {

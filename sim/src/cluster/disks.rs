@@ -33,6 +33,8 @@ pub(crate) enum DelaySelector {
     HangingDuring(u32),
     /// Those that are delayed at these disks by any fault.
     AtDisks(NodeSet),
+    /// All that are only slow.
+    Slow,
     /// The action with this key, which is only slow.
     SlowAction(u32),
 }
@@ -421,6 +423,7 @@ impl<M: Machine> Cluster<M> {
         let released = self.delayed_actions.extract_if(.., |delayed| match selector {
             DelaySelector::HangingDuring(fault) => delayed.fault == Some(fault),
             DelaySelector::AtDisks(disks) => disks.contains(delayed.disk),
+            DelaySelector::Slow => delayed.fault.is_none(),
             DelaySelector::SlowAction(key) => delayed.fault.is_none() && delayed.key == key,
         });
         for delayed in released {

@@ -112,6 +112,10 @@ pub(crate) trait Driver<M: Machine> {
     fn schedule_message(&mut self, key: u32, after: Span);
     /// Schedules the pending action with this key. [`Cluster::carry_out`] then carries it out.
     fn schedule_action(&mut self, key: u32, after: Span);
+    /// Returns the window of a timer, which is later if the timer stands for a computation of a slow node.
+    fn slow_down(&self, _: NodeId, _: &M::Timer, window: Window) -> Window {
+        window
+    }
     /// Schedules a timer within a window of true time, counted from now.
     fn schedule_timer(&mut self, process_index: usize, timer_index: usize, window: Window);
     /// Reschedules the process's timers after a change from clock `old` to clock `new`. Returns true if any timer is

@@ -94,6 +94,10 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
+    pub(super) fn fires_timers_early(&self) -> bool {
+        self.has_bug(HostBug::FiresTimersEarly)
+    }
+
     /// Returns true if syncs are reported too early.
     pub(super) fn acks_early(&self) -> bool {
         self.has_bug(HostBug::AcksBeforeSync)
@@ -120,7 +124,7 @@ impl<M: Machine> Cluster<M> {
 
     /// Returns the window in which a timer really fires. Counts a deviation if the host's bug makes it fire early.
     pub(super) fn apply_timer_bug(&mut self, window: Window) -> Window {
-        if !self.has_bug(HostBug::FiresTimersEarly) {
+        if !self.fires_timers_early() {
             return window;
         }
         let early = window.min.mul_div_floor(1, 4);

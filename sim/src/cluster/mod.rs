@@ -197,6 +197,8 @@ pub struct Cluster<M: Machine> {
     pub(crate) is_call_lost: bool,
     /// The end of the last delay that a slow disk has given to an operation.
     pub(crate) disks_late_until: clock::TrueTime,
+    /// The time by which the limits of the calm phase are longer, because timeouts have grown.
+    pub(crate) calm_allowance: Span,
     /// Faults that wait for a seam, and those that have reached one.
     seam_watches: VecDeque<SeamWatch>,
     reached_seams: VecDeque<ReachedSeam>,
@@ -303,6 +305,7 @@ impl<M: Machine> Cluster<M> {
             loaded_nodes: Vec::new(),
             is_call_lost: false,
             disks_late_until: clock::TrueTime::ZERO,
+            calm_allowance: Span::ZERO,
             seam_watches: VecDeque::new(),
             reached_seams: VecDeque::new(),
             fault_effects: vec![FaultEffects::default(); fault_count],

@@ -205,6 +205,7 @@ impl<M: Machine> Cluster<M> {
         let clock = &clocks.clock;
         let rate_fault = clocks.rate_fault();
         let window = Window { min: clock.true_span(window.min), max: clock.true_span(window.max) };
+        let window = driver.slow_down(process.id.node, &timer, window);
         let timers = &mut process.timers;
         let timer_index = timers.iter().position(|known| known.timer == timer);
         // Reuse the place of a timer that has fired or was cancelled.

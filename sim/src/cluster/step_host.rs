@@ -6,6 +6,7 @@ use super::{
     Cluster, Driver, MessageInFlight, NO_NAME_SERVER, ReachedAssertion, library_assertions,
 };
 use crate::scenario::SocketFault;
+use interregnum_core::internal::FIXED_TIMING;
 use interregnum_core::{
     Activity, Assertion, DiskError, DiskPlace, DiskSlot, Effect, FileOperation, Host, Life,
     LocalTime, Machine, NodeId, Preview, ProcessId, RecordRange, Span, Volume, WallTime,
@@ -79,6 +80,10 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
     }
 
     fn has_bug(&mut self, name: &'static str) -> bool {
+        // Timeouts that adapt would make up for timers that fire early, and no check could show that bug of the host.
+        if name == FIXED_TIMING && self.cluster.fires_timers_early() {
+            return true;
+        }
         let planted = self.cluster.planted_bug.as_mut().filter(|(planted, _)| *planted == name);
         planted.map(|(_, count)| *count += 1).is_some()
     }

@@ -196,6 +196,7 @@ impl<M: EncodableMachine> EncodedClients<M> {
                 Some(EncodedAction::Call { id, to, call: encode(&call).ok()? })
             }
             ClientAction::Wake { client, after } => Some(EncodedAction::Wake { client, after }),
+            ClientAction::WaitsLonger { .. } => None,
         });
         (encoded_actions.collect(), is_served)
     }

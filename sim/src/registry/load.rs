@@ -2,8 +2,8 @@
 
 use super::validation::validate;
 use crate::registry::{AnySystem, PreparedScenario, Registry};
-use crate::scenario::{LocatedMistake, Mistake, Scenario, ScenarioReader, scenario_hash};
-use interregnum_core::Fingerprint;
+use crate::scenario::{Cluster, LocatedMistake, Mistake, Scenario, ScenarioReader, scenario_hash};
+use interregnum_core::{Fingerprint, NodeSet};
 use std::fmt;
 
 /// A scenario that has been read, checked and prepared.
@@ -39,7 +39,10 @@ pub fn load_scenario(
 ) -> Result<LoadedScenario, Vec<LocatedMistake>> {
     let mut reader = ScenarioReader::parse(file).map_err(|mistake| vec![mistake])?;
     let Some(mut scenario) = reader.decode() else { return Err(reader.mistakes()) };
-    if reader.lacks("cluster.nodes")
+    if reader.has_mistake_at("cluster.nodes") {
+        // The intended number is unknown, so no node is reported as missing.
+        scenario.cluster.nodes = NodeSet::CAPACITY;
+    } else if reader.lacks("cluster.nodes")
         && let Some(count) = registry.find(&scenario.system).and_then(node_count_of_kinds)
     {
         scenario.cluster.nodes = count.saturating_add(scenario.members().spares);
@@ -49,6 +52,10 @@ pub fn load_scenario(
     }
     let Some(system) = registry.find(&scenario.system) else { return Err(reader.mistakes()) };
     if !reader.is_clean() {
+        if reader.has_mistake_at("cluster.nodes") {
+            scenario.cluster.nodes =
+                node_count_of_kinds(system).unwrap_or(Cluster::default().nodes);
+        }
         for mistake in mistakes_in_settings(&scenario, system) {
             reader.add(mistake);
         }

@@ -24,6 +24,7 @@ use crate::scenario::{
 use crate::system::{RandomSettings, Recommendation, RunTotals, Setup, System, TimingFigure};
 use interregnum_core::encoded::EncodableMachine;
 use interregnum_core::{LocalTime, NodeSet, Span};
+use schemars::{Schema, schema_for};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, OnceLock};
 use std::thread;
@@ -58,6 +59,23 @@ pub(super) fn decode_workload<S: System>(
     decode_settings("workload", &own)
 }
 
+/// Tells the right place of each field of the workload that stands in the settings, and the other way round.
+fn name_right_places(mistakes: &mut [Mistake], settings: &Schema, workload: &Schema) {
+    let has = |schema: &Schema, field: &str| schema.as_value()["properties"].get(field).is_some();
+    for mistake in mistakes {
+        let (right_place, field) = match mistake.path.split_once('.') {
+            Some(("settings", field)) if has(workload, field) && !has(settings, field) => {
+                ("workload", field)
+            }
+            Some(("workload", field)) if has(settings, field) && !has(workload, field) => {
+                ("settings", field)
+            }
+            _ => continue,
+        };
+        mistake.help = Some(format!("`{field}` belongs in `{right_place}`"));
+    }
+}
+
 /// A scenario that has been checked, with the settings and the workload of the system.
 pub(super) struct SystemScenario<S: System> {
     system: Arc<S>,
@@ -83,7 +101,10 @@ impl<S: System> SystemScenario<S> {
         let (settings, workload) = match (settings, decode_workload(&**system, scenario)) {
             (Ok(settings), Ok(workload)) => (settings, workload),
             (settings, workload) => {
-                return Err(settings.err().into_iter().chain(workload.err()).flatten().collect());
+                let mut mistakes: Vec<_> =
+                    settings.err().into_iter().chain(workload.err()).flatten().collect();
+                name_right_places(&mut mistakes, &schema_for!(S::Settings), &schema_for!(S::Load));
+                return Err(mistakes);
             }
         };
         let mut mistakes = Vec::new();

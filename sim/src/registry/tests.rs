@@ -150,9 +150,9 @@ fn wrong_fields() {
             "18:38 chaos.limits: unknown value `tolerate` (did you mean `tolerated`?)",
         ),
         (
-            "\"title\": \"A deposed leader wakes up\",",
+            "\"system\": \"fake\",",
             "",
-            "1:1 : missing field `title` (add `\"title\": ...` to this object)",
+            "1:1 : missing field `system` (add `\"system\": ...` to this object)",
         ),
         (
             "\"at\": \"5s\", ",
@@ -296,13 +296,12 @@ fn several_mistakes_are_reported_without_their_consequences() {
     { "at": "4s" },
     { "at": "4s", "crash": { "target": 7 } },
     { "at": "4s", "pause": { "target": "leader" }, "loss": { "ratio": "1%" } },
-    { "at": "4s", "crash": { "target": { "node": 9 } } }
+    { "at": "4s", "crash": { "target": { "node": 200 } } }
   ],
   "expect": { "observed": "hold" }
 }"#;
     let found = mistakes(text);
     let expected = [
-        "1:1 : missing field `title`",
         "4:3 colour: unknown field `colour` (known here: ",
         "5:25 cluster.nodes: found \"five\", expected a whole number from 1 to 128",
         "7:13 faults[0].at: found `4`, expected a duration",
@@ -310,7 +309,7 @@ fn several_mistakes_are_reported_without_their_consequences() {
         "9:5 faults[2]: this fault has no kind",
         "10:40 faults[3].crash.target: found `7`, expected a target",
         "11:52 faults[4].loss: this fault has 2 kinds: `pause`, `loss`",
-        "12:50 faults[5].crash.target.node: there is no node 9",
+        "12:50 faults[5].crash.target.node: there is no node 200",
         "14:27 expect.observed: unknown value `hold` (did you mean `held`?)",
     ];
     assert_eq!(found.len(), expected.len(), "{found:#?}");

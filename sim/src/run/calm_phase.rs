@@ -2,7 +2,8 @@
 //!
 //! Faults of the other nodes become permanent, because a fault that always heals hides its consequences. For example, a
 //! node that receives nothing but still sends is harmless only if the healed nodes can serve in spite of it. There is
-//! one exception: faults that lose, duplicate or delay single messages end everywhere.
+//! one exception: faults that lose, duplicate or delay single messages end everywhere. So do slow disks, if the system has a
+//! limit of its own for slowness. It may keep a slow leader, and the limits of the calm phase do not allow for that.
 //!
 //! For the same reason, the calm phase cuts further links outside the healed nodes. Reports show these cuts as one more
 //! fault. If no fault has begun, the calm phase heals all nodes that it can and cuts nothing.
@@ -84,7 +85,13 @@ impl<S: System> Run<'_, S> {
         self.cluster.end_old_replies(None, &mut self.timeline);
         self.timeline.heal_disks(healed);
         self.cluster.release_delayed(DelaySelector::AtDisks(healed), &mut self.timeline);
+        if self.view().system.service_under(&[]).is_some() {
+            self.timeline.end_slow_disks();
+            self.cluster.release_delayed(DelaySelector::Slow, &mut self.timeline);
+        }
         self.cluster.disks_late_until = now;
+        let allowance = super::allowance::<S>(self.timeline.view(&self.cluster));
+        self.cluster.calm_allowance = allowance;
         self.cluster.stop_all_watching();
         self.timeline.see(&self.cluster, &Event::Calm { core: nodes });
         if !cuts.new.is_empty() {
@@ -115,7 +122,7 @@ impl<S: System> Run<'_, S> {
             .filter_map(|counts| counts.bound)
             .fold(self.system.calm_bound(self.setup), Span::max);
         let within = self.setup.scenario.calm.within.map_or(bound, |within| within.0.max(bound));
-        self.timeline.schedule(now.after(within), ScheduledEvent::End);
+        self.timeline.schedule(now.after(within + allowance), ScheduledEvent::End);
         self.with_clients(|workload, context| {
             workload.on_healed(nodes);
             workload.on_calm(context);

@@ -3,8 +3,8 @@
 use super::staging::tolerance;
 use crate::check::{PlantedBug, Property};
 use crate::cluster::NodeCommand;
-use crate::scenario::{ChaosKind, Mistake, Scenario};
-use crate::system::{NodeKind, Setup, System, Tolerance, means_processes};
+use crate::scenario::{ChaosKind, Fault, Mistake, Scenario};
+use crate::system::{NodeKind, Setup, SlowService, Slowness, System, Tolerance, means_processes};
 use interregnum_core::{NodeSet, Span, WallTime};
 
 /// A system with the setup of one scenario. Most methods are those of [`System`].
@@ -38,6 +38,8 @@ pub(crate) trait ConfiguredSystem {
     fn wall_clock_start(&self) -> Option<WallTime>;
     fn tolerance(&self) -> Tolerance;
     fn calm_bound(&self) -> Span;
+    fn service(&self) -> Option<&'static Property>;
+    fn slow_service(&self, slowness: &Slowness) -> Option<SlowService>;
     fn program_nodes(&self) -> NodeSet;
     fn commands(&self) -> Vec<NodeCommand>;
     fn may_spare_clients(&self) -> bool;
@@ -45,6 +47,13 @@ pub(crate) trait ConfiguredSystem {
     fn always_healed(&self) -> NodeSet;
     fn unworkable_settings(&self) -> Vec<Mistake>;
     fn probes(&self) -> Option<Vec<&'static str>>;
+}
+
+impl dyn ConfiguredSystem + '_ {
+    /// Returns the service that the system promises while these slow faults last.
+    pub(crate) fn service_under(&self, faults: &[&Fault]) -> Option<SlowService> {
+        self.slow_service(&Slowness::of(self.scenario(), faults))
+    }
 }
 
 pub(crate) struct WithSetup<'r, S: System> {
@@ -156,6 +165,14 @@ impl<S: System> ConfiguredSystem for WithSetup<'_, S> {
 
     fn calm_bound(&self) -> Span {
         self.system.calm_bound(self.setup)
+    }
+
+    fn service(&self) -> Option<&'static Property> {
+        self.system.service()
+    }
+
+    fn slow_service(&self, slowness: &Slowness) -> Option<SlowService> {
+        self.system.slow_service(self.setup, slowness)
     }
 
     fn program_nodes(&self) -> NodeSet {

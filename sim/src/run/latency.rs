@@ -53,6 +53,15 @@ impl Latency {
         Outage { at_ns: self.unserved_at_ns, lasted_ns: self.unserved_ns }
     }
 
+    /// Returns the length of the longest outage if even a run that passes should mention it: at least 5 s, or at least 1 s and
+    /// half of a run that took `virtual_ns`.
+    #[must_use]
+    pub fn long_outage(&self, virtual_ns: u64) -> Option<Span> {
+        let longest = Span::nanos(self.outages.iter().map(|outage| outage.lasted_ns).max()?);
+        let limit = Span::nanos(virtual_ns / 2).clamp(Span::secs(1), Span::secs(5));
+        (longest >= limit).then(|| Span::millis(longest.as_nanos() / 100_000_000 * 100))
+    }
+
     /// Adds counts to the bucket of this time. If the time is beyond the last possible bucket, all buckets become
     /// longer.
     fn add(&mut self, at: TrueTime, counts: LatencyBucket) {

@@ -7,7 +7,7 @@
 //! | `faults` | begins, aims, ends and describes the planned faults |
 //! | `operator` | changes the members |
 //! | `calm_phase` | ends the faults and heals enough nodes, so that liveness can be judged |
-//! | `observers`, `service`, `latency`, `highlights`, `trace`, `activities` | observe the events |
+//! | `observers`, `service`, `slow_faults`, `latency`, `highlights`, `trace`, `activities` | observe the events |
 //! | `conclude`, `leader_counts`, `outcome` | make the outcome |
 //! | `verdict` | judges the outcome |
 //! | `traced`, `stored_text` | hold the facts of a trace, and read facts from stored results |
@@ -33,6 +33,7 @@ pub mod panics;
 pub(crate) mod plan;
 pub(crate) mod rerun;
 mod service;
+mod slow_faults;
 pub(crate) mod staging;
 pub mod stored_text;
 mod timeline;
@@ -47,7 +48,7 @@ pub use observers::WALL_CLOCK_READ;
 pub use plan::time_until_calm;
 
 use crate::check::common::PANIC;
-use crate::check::{Check, Failure};
+use crate::check::{Check, Failure, View};
 use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::event::Client;
 use crate::cluster::{
@@ -64,7 +65,9 @@ use crate::run::staging::StagedDeployment;
 use crate::run::timeline::{OrderedLinks, ScheduledEvent, Timeline};
 use crate::run::trace::{Recorder, Tracer};
 use crate::scenario::CalmPhase;
-use crate::system::{ClientAction, ClientContext, RunningWorkload, Setup, System, Workload};
+use crate::system::{
+    ClientAction, ClientContext, RunningWorkload, Setup, Slowness, System, Workload,
+};
 use calm_phase::CalmObstacle;
 use configured_system::WithSetup;
 use faults::FaultState;
@@ -165,6 +168,11 @@ fn service_guarantee<'r, S: System>(
         property: system.service(),
         bound: system.calm_bound(setup),
         shortest_outage: limit.map_or(shortest, |limit| limit.0.min(shortest)),
+        under_slowness: Box::new(|faults| {
+            system.slow_service(setup, &Slowness::of(setup.scenario, faults))
+        }),
+        allowance: allowance::<S>,
+        awaits_service: S::awaits_service,
         has_local_clients: system.membership().is_some_and(|it| it.has_local_clients()),
         required_nodes: Box::new(|view, sets| RequiredNodes {
             serving: match system.membership() {
@@ -183,6 +191,12 @@ fn service_guarantee<'r, S: System>(
             indispensable: system.always_healed(setup),
         }),
     }
+}
+
+/// Returns the highest [`System::calm_allowance`] of all processes.
+fn allowance<S: System>(view: View<'_, S::Process>) -> Span {
+    let allowance_of = |id| Some(S::calm_allowance(view.machine(id)?, view.config(id)?));
+    view.processes().filter_map(allowance_of).max().unwrap_or_default()
 }
 
 /// Gives the cluster the system's own functions, and the planted bug.
@@ -252,7 +266,9 @@ impl<'r, S: System> Run<'r, S> {
         observers.parts = system.parts();
         let mut timeline =
             Timeline::new(seed, &cluster, client_count, &plan.network, &scenario.disks, observers);
+        timeline.follow_delay_table(scenario, node_count);
         timeline.class_of = S::message_class;
+        timeline.is_work = S::is_work;
         timeline.seam_of = system.seam_finder();
         timeline.has_local_calls = system.has_local_calls();
         let ordered_links = || OrderedLinks::new(plan.network.delay.longest());
@@ -547,6 +563,10 @@ impl<'r, S: System> Run<'r, S> {
                 }
                 ClientAction::Wake { client, after } => {
                     self.timeline.set_client_alarm(client, after)
+                }
+                ClientAction::WaitsLonger { time } => {
+                    let until = self.timeline.time().after(time);
+                    self.timeline.observers.service.on_delay(until);
                 }
             }
         }

@@ -10,6 +10,8 @@
 //! links and wrong clocks. A delay may outlast its fault. If it holds up a sync or an ordered link, the period begins only
 //! after that delay.
 //!
+//! Constant slowness is judged, too, if the system promises service under it. The limit then follows from the slowness.
+//!
 //! **Outages** begin when a client waits and end when a client is served. The wait for the first answer is not an
 //! outage, because the system may first have to elect a leader. Three cases are outages nevertheless: a start that
 //! takes longer than a recovery may take, one that lasts until the calm phase, and any wait after a fault has stopped a
@@ -38,7 +40,9 @@ use crate::check::{Failure, Property, PropertyCounts, Report, SufficientSets, Vi
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Client, CrashCause, Event};
 use crate::run::latency::{Latency, Outage};
+use crate::run::slow_faults::{ServiceUnder, SlowFaults};
 use crate::scenario::{ChaosKind, Members, NamedKind};
+use crate::system::SlowService;
 use interregnum_core::{Machine, NodeId, NodeSet, ProcessId, Span};
 use litemap::LiteMap;
 use std::collections::BTreeSet;
@@ -69,6 +73,11 @@ pub(crate) struct ServiceGuarantee<'r, M: Machine> {
     pub(crate) bound: Span,
     /// The length of the shortest outage that is reported.
     pub(crate) shortest_outage: Span,
+    pub(crate) under_slowness: ServiceUnder<'r>,
+    /// Returns the time that the system may lose because its timeouts have grown.
+    pub(crate) allowance: fn(View<'_, M>) -> Span,
+    /// Returns false for a call that begins no wait.
+    pub(crate) awaits_service: fn(&M::Call, View<'_, M>) -> bool,
     pub(crate) has_local_clients: bool,
     /// Returns the nodes and disks that the system needs to serve.
     pub(crate) required_nodes: RequiredNodesOf<'r, M>,
@@ -102,6 +111,11 @@ pub(crate) struct ServiceTracker<'r, M: Machine> {
     pub(crate) counts: Option<PropertyCounts>,
     /// The ids of current faults whose effect is not constant, such as message loss.
     unstable_faults: BTreeSet<u32>,
+    pub(crate) slow_faults: SlowFaults,
+    /// The end of the last delay under slowness. After the next change, the stable period begins no earlier.
+    late_until: TrueTime,
+    /// The allowance of the system at the first call after the last change of faults or nodes.
+    allowance: Option<Span>,
     /// The processes that a fault or an error has stopped. Only their next start is a change.
     stopped: Vec<ProcessId>,
     /// The time of the last change, which is the start of the stable period. The end of a delay may lie in the future.
@@ -140,6 +154,9 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
             member_sets: Vec::new(),
             counts: property.map(PropertyCounts::new),
             unstable_faults: BTreeSet::new(),
+            slow_faults: SlowFaults::default(),
+            late_until: TrueTime::ZERO,
+            allowance: None,
             stopped: Vec::new(),
             last_changed_at: TrueTime::ZERO,
             has_quorum: None,
@@ -161,6 +178,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
     /// Handles an event that may change nodes, links, clocks or disks.
     pub(crate) fn on_change(&mut self, now: TrueTime, event: &Event<'_, M>) {
         match event {
+            Event::FaultBegan { index: id, .. } if self.slow_faults.contains(*id) => {}
             Event::FaultBegan { index: id, kind: Members::CHANGE, .. } => {
                 self.unstable_faults.insert(*id);
             }
@@ -181,9 +199,11 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
             }
             Event::FaultEnded { index: id, .. } => {
                 self.unstable_faults.remove(id);
+                self.slow_faults.on_end(Some(*id));
             }
             Event::Calm { .. } => {
                 self.is_starting = false;
+                self.slow_faults.on_end(None);
                 self.stop_judging(now);
             }
             Event::Probe { .. } => return,
@@ -192,6 +212,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
         self.has_quorum = None;
         self.quorum_changed_at = now;
         if !self.is_by_system(event) {
+            self.allowance = None;
             self.begin_stable_period(now);
         }
     }
@@ -218,10 +239,19 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
     /// even for calls that were already waiting.
     #[inline]
     pub(crate) fn begin_stable_period(&mut self, at: TrueTime) {
-        self.last_changed_at = self.last_changed_at.max(at);
+        self.last_changed_at = self.last_changed_at.max(at).max(self.late_until);
         self.is_stable_period_counted = false;
         if self.waiting_unchanged_since.is_some() {
             self.waiting_unchanged_since = Some(self.last_changed_at);
+        }
+    }
+
+    /// Handles a delay that holds up a disk, a link or a client until this time. The limit under slowness allows for it, but the
+    /// normal limit does not.
+    pub(crate) fn on_delay(&mut self, until: TrueTime) {
+        self.late_until = self.late_until.max(until);
+        if self.slow_faults.is_empty() {
+            self.begin_stable_period(until);
         }
     }
 
@@ -251,6 +281,8 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
             Event::Asked { to, .. }
                 if self.member_sets.first().is_some_and(|members| !members.contains(to.node))
                     && self.guarantee.as_ref().is_some_and(|it| it.has_local_clients) => {}
+            Event::Asked { call, .. }
+                if self.guarantee.as_ref().is_some_and(|it| !(it.awaits_service)(call, view)) => {}
             Event::Asked { client, .. } => {
                 let service = self.clients.entry(*client).or_default();
                 if self.is_judging {
@@ -276,6 +308,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
                 self.served_count += 1;
                 self.is_starting = false;
                 self.record_stable_period(view);
+                self.slow_faults.on_service();
                 self.waiting_unchanged_since = None;
                 self.waiting_with_quorum_since = None;
             }
@@ -349,48 +382,73 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
         *self.has_quorum.get_or_insert_with(|| can_serve(&required(), view))
     }
 
-    /// Returns true if a client that waits since `since` must have been served.
-    fn must_serve(&mut self, view: View<'_, M>, since: TrueTime) -> bool {
-        view.now() > since.after(self.bound()) && self.is_stable(view, None)
+    /// Returns true if enough nodes can serve, and no fault has a varying effect.
+    fn has_constant_faults(&mut self, view: View<'_, M>) -> bool {
+        self.is_judging && self.unstable_faults.is_empty() && self.can_serve_now(view)
     }
 
-    /// Returns true if enough nodes can serve, no fault has a varying effect, and nothing has changed for `quiet_time`. By
-    /// default, that is the bound of the property that requires service.
+    /// Returns true if the faults are constant, none is slowness, and nothing has changed for `quiet_time`. By default, that is
+    /// the bound of the property that requires service.
     pub(crate) fn is_stable(&mut self, view: View<'_, M>, quiet_time: Option<Span>) -> bool {
-        let quiet_time = quiet_time.or(self.counts.as_ref().map(|_| self.bound()));
-        self.is_judging
-            && self.unstable_faults.is_empty()
+        let has_property = self.guarantee.as_ref().is_some_and(|it| it.property.is_some());
+        let quiet_time = quiet_time.or(has_property.then(|| self.bound()));
+        self.slow_faults.is_empty()
             && quiet_time.is_some_and(|time| view.now() > self.last_changed_at.after(time))
-            && self.can_serve_now(view)
+            && self.has_constant_faults(view)
+    }
+
+    /// Returns the service that the system promises under the present slowness, or under none.
+    #[inline]
+    fn promise(&mut self) -> Option<SlowService> {
+        let guarantee = self.guarantee.as_ref()?;
+        if self.slow_faults.is_empty() {
+            return Some(SlowService::within(guarantee.property?, guarantee.bound));
+        }
+        self.slow_faults.promise(&guarantee.under_slowness)
+    }
+
+    /// Returns the counts of the promised property if a client that waits since `since` must have been served.
+    #[inline]
+    fn due_property(&mut self, view: View<'_, M>, since: TrueTime) -> Option<&mut PropertyCounts> {
+        let promise = self.promise()?;
+        let is_due = view.now() > since.max(self.last_changed_at).after(promise.within)
+            && promise.obstacle.is_none()
+            && self.has_constant_faults(view);
+        is_due.then(|| self.counts.get_or_insert_with(|| PropertyCounts::new(promise.property)))
     }
 
     /// Records the present stable period as a check of the property if the system had to serve in it.
     fn record_stable_period(&mut self, view: View<'_, M>) {
-        if !self.is_stable_period_counted && self.must_serve(view, self.last_changed_at) {
+        if !self.is_stable_period_counted
+            && let Some(counts) = self.due_property(view, TrueTime::ZERO)
+        {
+            counts.exercised(view.now());
             self.is_stable_period_counted = true;
-            if let Some(counts) = &mut self.counts {
-                counts.exercised(view.now());
-            }
         }
     }
 
     /// Fails the run if a client that waits since `since` must have been served.
     fn judge_wait(&mut self, view: View<'_, M>, since: TrueTime, report: &mut Report) {
-        if !self.must_serve(view, since) {
-            return;
-        }
         let now = view.now();
-        let last_changed_at = self.last_changed_at;
-        let bound = self.bound();
-        let Some(counts) = &mut self.counts else { return };
+        let promise = self.promise();
+        let is_slow = !self.slow_faults.is_empty();
+        let is_judged_as_slow = is_slow && self.has_constant_faults(view);
+        self.slow_faults.on_wait(now, promise.filter(|_| is_judged_as_slow), self.bound());
+        let (Some(promise), Some(guarantee)) = (promise, &self.guarantee) else { return };
+        // The allowance is fixed early, so that timeouts that grow without end cannot raise their own limit.
+        let allowance = *self.allowance.get_or_insert_with(|| (guarantee.allowance)(view));
+        let Some(counts) = self.due_property(view, since.after(allowance)) else { return };
+        let outage = Outage { at_ns: since.0, lasted_ns: now.since(since).as_nanos() };
         counts.exercised(now);
         counts.violated += 1;
-        let outage = Outage { at_ns: since.0, lasted_ns: now.since(since).as_nanos() };
+        let last_changed_at = self.last_changed_at;
+        let limit = if is_slow { "under this slowness the limit" } else { "the limit" };
         let description = format!(
             "no client was served for {outage}, although nothing has changed since {last_changed_at} and enough nodes \
-             can serve; the limit is {bound}"
+             can serve; {limit} is {}",
+            promise.within + allowance
         );
-        report.fail(Failure::new(counts.property, description));
+        report.fail(Failure::new(promise.property, description));
     }
 
     /// Ends the measurement and adds its results to `latency`.
@@ -438,16 +496,22 @@ fn can_serve<M: Machine>(
     let allows_hub = matches!(serving[..], [SufficientSets { hub: true, .. }]);
     // Nodes in `indispensable` come first, so that they are chosen before others that they are not connected to.
     let candidates = indispensable.iter().chain(among.difference(*indispensable).iter());
-    let usable: Vec<_> = candidates.filter(is_usable).collect();
+    let reached_by = |node: NodeId| -> NodeSet {
+        among.union(*indispensable).iter().filter(|other| are_connected(node, *other)).collect()
+    };
+    let usable: Vec<_> =
+        candidates.filter(is_usable).map(|node| (node, reached_by(node))).collect();
     let is_enough = |members: NodeSet| {
         indispensable.is_subset(members)
             && serving.iter().all(|sets| members.intersection(sets.among).len() >= sets.at_least)
     };
     serving.iter().all(|sets| sets.at_least > 0)
-        && usable.iter().any(|centre| {
+        && usable.iter().any(|(_, reached_by_centre)| {
             let mut members = NodeSet::EMPTY;
-            for node in usable.iter().filter(|node| are_connected(*centre, **node)) {
-                if allows_hub || members.iter().all(|member| are_connected(member, *node)) {
+            for (node, reached) in
+                usable.iter().filter(|(node, _)| reached_by_centre.contains(*node))
+            {
+                if allows_hub || members.is_subset(*reached) {
                     members.insert(*node);
                 }
             }

@@ -7,12 +7,14 @@
 //! - A **role** is a word for processes in a certain state, such as `leader`. Faults can target it.
 //! - The **calm phase** is the time after the faults. Enough nodes are healed, and the system must serve its clients.
 
+mod call_timeout;
 mod concat_names;
 mod disks_as_processes;
 mod membership;
 mod node_kind;
 mod random_settings;
 mod retrying_clients;
+mod slowness;
 mod tuning;
 mod workload;
 
@@ -35,6 +37,7 @@ pub use retrying_clients::*;
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+pub use slowness::{ServiceObstacle, SlowService, Slowness};
 use std::fmt::Debug;
 use std::sync::Arc;
 pub use tuning::{Recommendation, RunTotals, TimingFigure};
@@ -62,11 +65,13 @@ pub struct EndOfClaims {
 /// - **Required:** [`properties`](Self::properties), [`deploy`](Self::deploy), [`workload`](Self::workload),
 ///   [`checks`](Self::checks), [`tolerance`](Self::tolerance), [`core`](Self::core), [`calm_bound`](Self::calm_bound).
 /// - **Clients and links:** [`needs_clients`](Self::needs_clients), [`is_answer`](Self::is_answer),
-///   [`answers_within`](Self::answers_within), [`service`](Self::service),
+///   [`answers_within`](Self::answers_within), [`service`](Self::service), [`awaits_service`](Self::awaits_service),
+///   [`slow_service`](Self::slow_service), [`is_work`](Self::is_work),
 ///   [`has_ordered_links`](Self::has_ordered_links), [`connection_news`](Self::connection_news),
 ///   [`has_local_calls`](Self::has_local_calls), [`operating_system`](Self::operating_system).
 /// - **The calm phase:** [`core_disks`](Self::core_disks), [`serving`](Self::serving),
-///   [`always_healed`](Self::always_healed), [`node_kinds`](Self::node_kinds), [`readiness`](Self::readiness).
+///   [`always_healed`](Self::always_healed), [`node_kinds`](Self::node_kinds), [`readiness`](Self::readiness),
+///   [`calm_allowance`](Self::calm_allowance).
 /// - **Changes of members:** [`membership`](Self::membership).
 /// - **Roles and processes as targets:** [`parts`](Self::parts), [`target_words`](Self::target_words),
 ///   [`process_words`](Self::process_words), [`resolve`](Self::resolve),
@@ -160,6 +165,27 @@ pub trait System: Send + Sync + 'static {
         None
     }
 
+    /// Returns false if a correct system may leave this call unanswered for a long time, such as a request for a lock that is
+    /// held. Such a call begins no outage.
+    fn awaits_service(
+        call: &<Self::Process as Machine>::Call,
+        view: View<'_, Self::Process>,
+    ) -> bool {
+        true
+    }
+
+    /// Returns the service that the system promises while this slowness lasts. With a promise, runs are judged under constant
+    /// faults of the kinds `slow`, `slow_disk` and `delay`, and some seeds of a swarm get a long period with such faults.
+    #[doc(alias = "partial synchrony")]
+    fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {
+        None
+    }
+
+    /// Returns true if this timer stands for a computation, which takes longer on a `slow` node.
+    fn is_work(timer: &<Self::Process as Machine>::Timer) -> bool {
+        false
+    }
+
     /// Returns true if no message overtakes another one between the same two ends, as with TCP. Searches still try every
     /// order.
     fn has_ordered_links(&self) -> bool {
@@ -220,6 +246,16 @@ pub trait System: Send + Sync + 'static {
     }
 
     // The calm phase
+
+    /// Returns the time that this process may lose after the faults because slowness has lengthened its timeouts. The highest
+    /// value at the beginning of the calm phase extends that phase, and the limits of `ClientsServed` and `CallsAnswered`.
+    /// The value after each change of the faults extends the limit of [`Self::service`].
+    fn calm_allowance(
+        process: &Self::Process,
+        config: &<Self::Process as Machine>::Config,
+    ) -> Span {
+        Span::ZERO
+    }
 
     /// Returns the kinds of nodes, if there are several. They then replace `core`, and episodes split each kind in halves.
     fn node_kinds(&self) -> Vec<NodeKind> {

@@ -13,12 +13,16 @@
 //! table. They change nodes only if their node names another one. A node that does not know that it was replaced keeps
 //! serving them.
 //!
+//! Adaptive clients wait longer while the system is slow. Otherwise their retries would add to its load, and get in the way of
+//! their own earlier calls.
+//!
 //! Deliberately absent: open-loop clients. The load adapts to the system, and the number of requests in flight is
 //! bounded.
 
 #[cfg(test)]
 mod tests;
 
+use super::call_timeout::CallTimeout;
 use super::{ClientContext, Workload};
 use crate::cluster::event::Client;
 use crate::cluster::rng::SeededRng;
@@ -118,6 +122,22 @@ impl ClientSettings {
         Ok(Box::new(RetryingClients::new(self, requests)))
     }
 
+    /// Like [`Self::workload`], but the timeout of each client grows while answers come too late. It has its configured length
+    /// again in the calm phase.
+    ///
+    /// # Errors
+    /// Returns the [`mistakes`](Self::mistakes) in these settings, if there are any.
+    pub fn adaptive_workload<M: Machine>(
+        self,
+        requests: impl Requests<Call = M::Call, Reply = M::Reply> + 'static,
+    ) -> Result<Box<dyn Workload<M>>, Vec<Mistake>> {
+        let mistakes = self.mistakes();
+        if !mistakes.is_empty() {
+            return Err(mistakes);
+        }
+        Ok(Box::new(RetryingClients { adapts: true, ..RetryingClients::new(self, requests) }))
+    }
+
     /// Returns the number of clients that look for a serving node and must therefore be answered. These are the first
     /// ones.
     #[must_use]
@@ -166,6 +186,8 @@ pub struct RetryingClients<R: Requests> {
     settings: ClientSettings,
     requests: R,
     clients: Vec<ClientState<R::Call>>,
+    /// True while the timeouts of the clients follow the system.
+    adapts: bool,
 }
 
 #[derive(Debug)]
@@ -185,6 +207,7 @@ struct ClientState<C> {
     followed_hint: bool,
     /// True if the client tries this node for the second time because another request was in the way.
     is_second_try: bool,
+    timeout: CallTimeout,
 }
 
 impl<R: Requests> RetryingClients<R> {
@@ -202,10 +225,11 @@ impl<R: Requests> RetryingClients<R> {
                 next_node: (current_node + 1) % nodes,
                 followed_hint: false,
                 is_second_try: false,
+                timeout: CallTimeout::new(settings.timeout),
             }
         };
         let clients = (0..settings.clients).map(new_client).collect();
-        Self { settings: ClientSettings { nodes, ..settings }, requests, clients }
+        Self { settings: ClientSettings { nodes, ..settings }, requests, clients, adapts: false }
     }
 
     /// Makes a call for the client's current request.
@@ -220,7 +244,11 @@ impl<R: Requests> RetryingClients<R> {
         let id = context.call(client, to, call);
         state.first_call_id.get_or_insert(id);
         state.awaited_call_id = Some(id);
-        context.set_alarm(client, self.settings.timeout);
+        if self.adapts {
+            state.timeout.start(client, id, context);
+        } else {
+            context.set_alarm(client, self.settings.timeout);
+        }
     }
 
     /// Lets the client pause before its next request.
@@ -246,6 +274,9 @@ where
 
     fn on_wake(&mut self, client: Client, context: &mut ClientContext<'_, M>) {
         let Some(state) = self.clients.get_mut(client.0 as usize) else { return };
+        if state.repeated_call.is_some() && state.awaited_call_id.is_some() {
+            state.timeout.on_expiry();
+        }
         if state.repeated_call.is_none() {
             state.request_number += 1;
             state.repeated_call =
@@ -272,9 +303,11 @@ where
         let Some(state) = self.clients.get_mut(client.0 as usize) else { return };
         // Answers to earlier requests have no effect. Neither have answers to the current request once it is done.
         if state.first_call_id.is_none_or(|first| id < first) {
+            state.timeout.on_answer(id, false, context.now());
             return context.not_served();
         }
         let meaning = self.requests.meaning(client, reply);
+        state.timeout.on_answer(id, meaning == ReplyMeaning::Done, context.now());
         if meaning != ReplyMeaning::Done {
             context.not_served();
         }
@@ -301,9 +334,23 @@ where
                 state.is_second_try = meaning == ReplyMeaning::Collided && !state.is_second_try;
                 state.awaited_call_id = None;
                 let min_backoff = self.settings.min_backoff();
-                let backoff = context.rng().between(min_backoff, min_backoff.times(2));
-                context.set_alarm(client, backoff);
+                let max_backoff = match state.timeout.grown() {
+                    // Slow requests collide again, unless the clients spread out over the time that all of them need.
+                    Some(timeout) if meaning == ReplyMeaning::Collided => {
+                        timeout.mul_div_floor(self.settings.clients.min(8).into(), 2)
+                    }
+                    _ => min_backoff.times(2),
+                };
+                let backoff = context.rng().between(min_backoff, max_backoff.max(min_backoff));
+                state.timeout.wait(client, backoff, context);
             }
+        }
+    }
+
+    fn on_calm(&mut self, context: &mut ClientContext<'_, M>) {
+        self.adapts = false;
+        for (client, state) in (0..).zip(&mut self.clients) {
+            state.timeout.reset(Client(client), context);
         }
     }
 }

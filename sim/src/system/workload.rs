@@ -81,7 +81,7 @@ pub struct ClientContext<'a, M: Machine> {
     rng: &'a mut SeededRng,
     /// The number of calls that each client has made.
     calls_made: &'a mut [u32],
-    actions: &'a mut Vec<ClientAction<M>>,
+    pub(super) actions: &'a mut Vec<ClientAction<M>>,
     /// False if the answer that the workload is handling does not serve its client.
     served: bool,
 }
@@ -90,6 +90,8 @@ pub struct ClientContext<'a, M: Machine> {
 pub(crate) enum ClientAction<M: Machine> {
     Call { client: Client, id: CallId, to: ProcessId, call: M::Call },
     Wake { client: Client, after: Span },
+    // A client waits for this time, which is longer than the limits of the system assume.
+    WaitsLonger { time: Span },
 }
 
 impl<M: Machine> ClientContext<'_, M> {

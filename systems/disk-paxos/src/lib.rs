@@ -119,7 +119,7 @@ impl System for DiskPaxosSystem {
     ) -> Result<Box<dyn Workload<Self::Process>>, Vec<Mistake>> {
         let kept_instances = settings::kept_instances(setup.scenario);
         let requests = clients::ProposalRequests::new(setup.load, kept_instances);
-        setup.load.client_settings(setup.scenario).workload(requests)
+        setup.load.client_settings(setup.scenario).adaptive_workload(requests)
     }
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Self::Process>>> {
@@ -209,6 +209,17 @@ impl System for DiskPaxosSystem {
 
     fn service(&self) -> Option<&'static Property> {
         Some(&properties::V6)
+    }
+
+    fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {
+        // A ballot takes eight round trips. The processors may disturb each other four times each while their pauses grow.
+        let round_trips = 8 * 4 * u64::from(setup.scenario.cluster.nodes.max(2));
+        let within = self.calm_bound(setup) + slowness.round_trip().times(round_trips);
+        setup.load.has_proposals().then(|| SlowService::within(&properties::V6, within))
+    }
+
+    fn calm_allowance(process: &Self::Process, config: &Config<Planted>) -> Span {
+        process.extra_wait(config)
     }
 
     fn is_answer(reply: &Reply<Proposal>) -> bool {

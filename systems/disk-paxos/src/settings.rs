@@ -3,7 +3,7 @@
 use crate::checks::recent_instances::MAX_KEPT_INSTANCES;
 use interregnum_core::disk_paxos::{Config, ConfigError, Rules, Settings, SlotReuse};
 use interregnum_sim::prelude::*;
-use interregnum_sim::scenario::{Duration, Scenario, decode_settings};
+use interregnum_sim::scenario::{Duration, Scenario, decode_settings, internal};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -31,8 +31,8 @@ struct AllSettings {
     #[schemars(range(min = 1, max = 127))]
     disks: u8,
     /// The time without an answer after which a disk is asked again. It doubles with each retry, up to 16 times this
-    /// value. By default, this is the longest time that an exchange takes. It may be shorter if disks are usually much
-    /// faster.
+    /// value, and grows further if answers come even later. By default, this is the longest time that an exchange takes.
+    /// It may be shorter if disks are usually much faster.
     retry: Option<Duration>,
     /// The time that a processor waits after it met a higher ballot, chosen at random from this range. By default, the
     /// range is so wide that two processors rarely disturb each other again.
@@ -43,14 +43,21 @@ struct AllSettings {
     kept_instances: u32,
 }
 
-/// A range of durations.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+/// A range of durations. One duration stands for both ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(transform = internal::allow_duration)]
 pub struct Pause {
     /// The shortest duration.
     pub min: Duration,
     /// The longest duration.
     pub max: Duration,
+}
+
+impl<'de> Deserialize<'de> for Pause {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        internal::read_range(deserializer).map(|[min, max]| Self { min, max })
+    }
 }
 
 impl Default for AllSettings {

@@ -194,7 +194,7 @@ impl<S: SubstrateSystem> System for ElectionSystem<S> {
         setup: &Setup<'_, Self>,
     ) -> Result<Box<dyn Workload<Self::Process>>, Vec<Mistake>> {
         let clients = setup.load.client_settings(setup.scenario);
-        clients.workload(clients::ActRequests::<S::LowerMachine>(PhantomData))
+        clients.adaptive_workload(clients::ActRequests::<S::LowerMachine>(PhantomData))
     }
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Self::Process>>> {
@@ -236,7 +236,7 @@ impl<S: SubstrateSystem> System for ElectionSystem<S> {
     }
 
     fn unworkable_settings(&self, setup: &Setup<'_, Self>) -> Vec<Mistake> {
-        setup.settings.unworkable(setup.load, setup.scenario).into_iter().collect()
+        setup.settings.unworkable(setup.scenario).into_iter().collect()
     }
 
     fn vary(&self, variation: &mut RandomSettings) {
@@ -308,6 +308,11 @@ impl<S: SubstrateSystem> System for ElectionSystem<S> {
 
     fn service(&self) -> Option<&'static Property> {
         Some(&properties::V11)
+    }
+
+    fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {
+        let promise = SlowService::within(&properties::V11, self.calm_bound(setup));
+        Some(setup.settings.slow_service(promise, setup.scenario, slowness))
     }
 
     fn is_answer(reply: &<Self::Process as Machine>::Reply) -> bool {

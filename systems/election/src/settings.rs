@@ -3,9 +3,10 @@
 //! Nodes may differ in the length of their periods and in their bound on clock rates. All nodes must have the same
 //! substrate.
 
-use super::clients::ActLoad;
 use interregnum_core::election::Terms;
 use interregnum_disk_paxos::DiskPaxosSettings;
+use interregnum_paxos::PaxosSettings;
+use interregnum_paxos::internal::with_slow_log;
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{Delay, Duration, Scenario, decode_settings};
 use schemars::JsonSchema;
@@ -133,7 +134,7 @@ impl ElectionSettings {
     }
 
     /// Returns the setting that is too short for the scenario's network and disks, if there is one.
-    pub(super) fn unworkable(&self, load: &ActLoad, scenario: &Scenario) -> Option<Mistake> {
+    pub(super) fn unworkable(&self, scenario: &Scenario) -> Option<Mistake> {
         let terms = self.terms();
         let needed = self.shortest_useful_hold(scenario);
         if terms.hold() < needed {
@@ -146,42 +147,40 @@ impl ElectionSettings {
             return Some(Mistake::new("settings.grant", summary).with_help(help));
         }
         let check_every = self.request_interval(terms).max;
-        let summary = if self.contention(scenario) > MAX_CONTENTION {
-            format!(
-                "{} candidates ask at least every {check_every}, and a request to the register takes about {}: they \
-                 keep aborting each other's requests",
-                scenario.cluster.nodes,
-                average_phase(scenario).times(2)
-            )
-        } else if self.outruns_resource(load, scenario) {
-            format!(
-                "the leader asks for a new period at least every {check_every}, but the resource needs about {} to \
-                 store one: it refuses each act, because it has seen a later period by then",
-                scenario.disks.sync.mean.0.times(2)
-            )
-        } else {
+        if self.contention(scenario) <= MAX_CONTENTION {
             return None;
-        };
+        }
+        let summary = format!(
+            "{} candidates ask at least every {check_every}, and a request to the register takes about {}: they keep \
+             aborting each other's requests",
+            scenario.cluster.nodes,
+            average_phase(scenario).times(2)
+        );
         let path =
             if self.check_every.is_some() { "settings.check_every" } else { "settings.grant" };
         Some(Mistake::new(path, summary).with_help("make it several times as long"))
     }
 
-    /// Returns true if periods follow each other faster than the resource stores them, which takes two syncs. Only a
-    /// log decides with fewer syncs than that. An act then waits until the act of another client brings a later period.
-    /// This goes on forever unless refused clients return within the same period.
-    fn outruns_resource(&self, load: &ActLoad, scenario: &Scenario) -> bool {
-        let delay = &scenario.network.delay;
-        let sync = &scenario.disks.sync;
-        let messages = delay.mean.0.times(if scenario.cluster.nodes > 1 { 2 } else { 0 });
-        let average_interval = self.request_interval(self.terms()).max.mul_div_floor(3, 4);
-        let slow_decision = messages + sync.mean.0 + spread(sync).times(2);
-        let period = average_interval.max(slow_decision + average_interval.mul_div_floor(1, 2));
-        let backoff = load.client_settings(scenario).timeout.mul_div_floor(3, 32);
-        let retry = delay.mean.0.times(2) + messages + backoff;
-        self.substrate == Substrate::Paxos
-            && load.clients > 1
-            && period < sync.mean.0.mul_div_ceil(9, 4).min(retry.mul_div_ceil(4, 3))
+    /// Extends a promise by the time of twenty slow decisions, in which timeouts grow and candidates get out of each other's way.
+    pub(super) fn slow_service(
+        &self,
+        mut promise: SlowService,
+        scenario: &Scenario,
+        slowness: &Slowness,
+    ) -> SlowService {
+        let slow = slowness.applied_to(scenario);
+        let decision = self.shortest_useful_hold(&slow);
+        promise.within = promise.within + decision.times(20) + self.grant.0.times(10);
+        // A client must also find the leader, and the resource must store the period before it accepts an act.
+        let needed = decision + slow.network.delay.mean.0.times(2) + slow.disks.sync.mean.0;
+        promise = promise.needs_lease("settings.grant", self.terms().hold(), needed);
+        let nodes = u64::from(scenario.cluster.nodes);
+        promise =
+            promise.needs_capacity(slowness, 3 * nodes, self.request_interval(self.terms()).min);
+        if self.substrate == Substrate::Paxos {
+            promise = with_slow_log(promise, (&PaxosSettings::default(), scenario), slowness);
+        }
+        promise
     }
 
     /// Returns the time that a period must last, so that a part of it is usually left after its decision. A decision

@@ -27,7 +27,21 @@ pub(super) fn resolve(
     view: View<'_, Process>,
 ) -> Vec<ProcessId> {
     let role = argument.and_then(role_of);
-    let is_leader = |process: &ProcessId| {
+    let holders = holders(role, view);
+    match word {
+        "holder" => holders.collect(),
+        "holder-service" => holders.map(|holder| ProcessId { part: SERVICE, ..holder }).collect(),
+        "log-leader" => view.with_layer(eras::leader).into_iter().collect(),
+        _ => Vec::new(),
+    }
+}
+
+/// Returns the processes that lead this role now, or any role.
+pub(super) fn holders(
+    role: Option<RoleId>,
+    view: View<'_, Process>,
+) -> impl Iterator<Item = ProcessId> {
+    view.processes().filter(move |process| {
         let client = match view.machine(*process) {
             Some(LeadershipProcess::Client(client)) => client,
             Some(LeadershipProcess::Library(library)) => library.client(),
@@ -35,14 +49,7 @@ pub(super) fn resolve(
         };
         let now = view.local_time(process.node);
         client.led_roles(now).any(|(led_role, _)| role.is_none_or(|role| role == led_role))
-    };
-    let holders = view.processes().filter(is_leader);
-    match word {
-        "holder" => holders.collect(),
-        "holder-service" => holders.map(|holder| ProcessId { part: SERVICE, ..holder }).collect(),
-        "log-leader" => view.with_layer(eras::leader).into_iter().collect(),
-        _ => Vec::new(),
-    }
+    })
 }
 
 /// Returns an error message if the argument does not name a role of the workload.

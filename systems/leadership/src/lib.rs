@@ -45,7 +45,7 @@ use checks::evidence::members::Members;
 use checks::roles::{home_moves, leader_notices, leaders, priorities, release, role_table};
 use checks::users::{calls, periods, replies, watchers};
 use checks::{store_disks, stores};
-use interregnum_core::leadership::{self, ChangingLog, Config, Fact, Reply, SERVICE, STORE};
+use interregnum_core::leadership::{self, Call, ChangingLog, Config, Fact, Reply, SERVICE, STORE};
 use interregnum_core::paxos;
 use interregnum_core::{
     DiskPlace, Layered, Layers, Machine, NodeId, NodePart, NodeSet, ProcessId, Span,
@@ -60,8 +60,8 @@ use interregnum_sim::cluster::{Deployed, Deployment};
 use interregnum_sim::registry::{AnySystem, Registration};
 use interregnum_sim::scenario::{ChaosKind, Mistake, Ratio, Scenario};
 use interregnum_sim::system::{
-    ChangeRequest, Chunk, EndOfClaims, Membership, RandomSettings, Setup, SufficientSets, System,
-    Tolerance, Workload, concat_names,
+    ChangeRequest, Chunk, EndOfClaims, Membership, RandomSettings, Setup, SlowService, Slowness,
+    SufficientSets, System, Tolerance, Workload, concat_names,
 };
 use process::{PART_NAMES, Process};
 use serde_json::Value;
@@ -245,6 +245,26 @@ impl System for LeadershipSystem {
         let beat = settings.session_terms(scenario).beat;
         let next_status = settings::clock_error(scenario).longest_real_time(beat);
         settings.leader_bound(load, scenario) + load.longest_retry(scenario).max(next_status)
+    }
+
+    fn service(&self) -> Option<&'static Property> {
+        Some(&properties::V2)
+    }
+
+    /// A candidate for a role that has a leader may wait forever. Leaving, moving and watching are no service.
+    fn awaits_service(call: &<Process as Machine>::Call, view: View<'_, Process>) -> bool {
+        match *call {
+            Layers::Upper(Call::Want { role, .. } | Call::WantFor { role, .. }) => {
+                faults::holders(Some(role), view).next().is_none()
+            }
+            Layers::Upper(Call::Act { .. }) => true,
+            _ => false,
+        }
+    }
+
+    fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {
+        let promise = SlowService::within(&properties::V2, self.calm_bound(setup));
+        Some(setup.settings.slow_service(promise, setup.scenario, slowness))
     }
 
     fn is_answer(reply: &<Process as Machine>::Reply) -> bool {

@@ -122,6 +122,8 @@ interregnum_sim::planted_bugs! {
         "a restarted store writes its next epoch over its last record, which may belong to another role";
     "S69" = "refuses-latest-epoch", caught by "F1":
         "a store refuses actions of the highest epoch that it has seen";
+    "S70" = "fixed-timing", caught by "V2":
+        "the rounds of the log never grow, a new leader proposes all old slots at once, and a restarted service forgets how long others were silent";
     "M25" = "stop-frees-roles", caught by "SI1":
         "the session of a removed node ends at once";
     "M26" = "watches-only-members", caught by "V2":

@@ -4,9 +4,10 @@ use crate::planted_bugs::Planted;
 use crate::workload::Users;
 use interregnum_core::leadership::{Config, ProcessLayout, SERVICE, STORE, Terms};
 use interregnum_core::{NodeId, Ppm, Span, paxos};
+use interregnum_paxos::internal::{time_for_two_renewals, with_slow_log};
 use interregnum_paxos::{PaxosSettings, eras, stack};
 use interregnum_sim::scenario::{Duration, Mistake, Ratio, Scenario};
-use interregnum_sim::system::RandomSettings;
+use interregnum_sim::system::{RandomSettings, SlowService, Slowness};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -157,6 +158,23 @@ impl LeadershipSettings {
             let help = format!("make it at least {}, or `settings.session` longer", 2 * nodes);
             Mistake::new("settings.log.window", message).with_help(help)
         })
+    }
+
+    /// Extends a promise by the time of the slow log, and by ten slow renewals to open a session and to elect a client.
+    pub(super) fn slow_service(
+        &self,
+        mut promise: SlowService,
+        scenario: &Scenario,
+        slowness: &Slowness,
+    ) -> SlowService {
+        let terms = self.session_terms(scenario);
+        let two_renewals = time_for_two_renewals(scenario, slowness);
+        promise.within = promise.within + two_renewals.times(5);
+        promise = promise.needs_lease("settings.session", terms.hold(), two_renewals + terms.beat);
+        // The log's leader gets each renewal, and an acceptance of it from each other node.
+        let nodes = u64::from(scenario.cluster.nodes);
+        promise = promise.needs_capacity(slowness, 2 * nodes * nodes, terms.beat);
+        with_slow_log(promise, (&self.log, scenario), slowness)
     }
 
     /// Returns the time after the faults within which every wanted role must have a leader. The formula of `V2`

@@ -105,7 +105,7 @@ impl System for PaxosLeaseSystem {
         &self,
         setup: &Setup<'_, Self>,
     ) -> Result<Box<dyn Workload<Self::Process>>, Vec<Mistake>> {
-        setup.load.client_settings(setup.scenario).workload(setup.load.clone())
+        setup.load.client_settings(setup.scenario).adaptive_workload(setup.load.clone())
     }
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Self::Process>>> {
@@ -185,6 +185,11 @@ impl System for PaxosLeaseSystem {
 
     fn service(&self) -> Option<&'static Property> {
         Some(&properties::V10)
+    }
+
+    fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {
+        let promise = SlowService::within(&properties::V10, self.calm_bound(setup));
+        Some(setup.settings.slow_service(promise, setup.scenario, slowness))
     }
 
     fn is_answer(reply: &Reply) -> bool {

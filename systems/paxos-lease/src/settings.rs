@@ -5,7 +5,7 @@
 
 use interregnum_core::paxos_lease::{Config, ConfigError, Rules, Settings, Terms};
 use interregnum_sim::prelude::*;
-use interregnum_sim::scenario::{Delay, Duration, Scenario};
+use interregnum_sim::scenario::{Duration, Scenario, internal};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -20,21 +20,28 @@ pub struct PaxosLeaseSettings {
     #[schemars(range(max = 500_000))]
     pub clock_rate_bound_ppm: u32,
     /// The time between two attempts of a node that does not hold the lease, chosen at random from this range. By
-    /// default, the range is so wide that two nodes rarely disturb each other.
+    /// default, the range is so wide that two nodes rarely disturb each other. It grows while answers come later.
     pub attempt: Option<Pause>,
     /// The time after which the holder asks for a renewal, chosen at random from this range. By default, it is between
     /// a third and a half of the time for which the lease may be held.
     pub renewal: Option<Pause>,
 }
 
-/// A range of durations.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+/// A range of durations. One duration stands for both ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(transform = internal::allow_duration)]
 pub struct Pause {
     /// The shortest duration.
     pub min: Duration,
     /// The longest duration.
     pub max: Duration,
+}
+
+impl<'de> Deserialize<'de> for Pause {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        internal::read_range(deserializer).map(|[min, max]| Self { min, max })
+    }
 }
 
 impl Default for PaxosLeaseSettings {
@@ -135,7 +142,7 @@ impl PaxosLeaseSettings {
         scenario.network.delay.mean.0.times(message_count).mul_div_ceil(fast_clock, 1_000_000)
     }
 
-    /// Returns the settings that are too short for the scenario's network.
+    /// Returns a mistake if the lease is too short for the scenario's network.
     pub(super) fn unworkable(&self, scenario: &Scenario) -> Vec<Mistake> {
         let terms = self.terms();
         let attempt = Self::average_attempt(scenario);
@@ -151,19 +158,28 @@ impl PaxosLeaseSettings {
             let help = format!("make it at least {}", terms.rate.shortest_grant(shortest_hold));
             mistakes.push(Mistake::new("settings.grant", message).with_help(help));
         }
-        let Window { min, max } = self.attempt_range(scenario);
-        let average_pause = (min + max).mul_div_ceil(1, 2);
-        // If delays vary, some attempts are fast enough even for a short pause.
-        let Delay { min: shortest, mean, .. } = scenario.network.delay;
-        let fast_attempt = attempt - (mean.0 - shortest.0).times(2);
-        if max <= attempt || average_pause <= fast_attempt {
-            let message = format!(
-                "an attempt takes about {attempt}, but a node gives it up for the next one after about {average_pause}"
-            );
-            let help = "make it longer, or leave it out";
-            mistakes.push(Mistake::new("settings.attempt", message).with_help(help));
-        }
         mistakes
+    }
+
+    /// Extends a promise by 20 slow round trips for each node, in which the pauses grow and one attempt is undisturbed.
+    pub(super) fn slow_service(
+        &self,
+        mut promise: SlowService,
+        scenario: &Scenario,
+        slowness: &Slowness,
+    ) -> SlowService {
+        let slow = slowness.applied_to(scenario);
+        let nodes = u64::from(scenario.cluster.nodes);
+        let round_trips = slow.network.delay.longest().times(2 * MAX_FAILED_ATTEMPTS * nodes);
+        promise.within = promise.within + round_trips + slowness.sync.longest().times(3);
+        // The lease counts from the beginning of the attempt, and clients need time to find the holder.
+        let needed = Self::average_attempt(&slow).times(2);
+        let promise = promise.needs_lease("settings.grant", self.terms().hold(), needed);
+        promise.needs_capacity(
+            slowness,
+            3 * nodes,
+            self.attempt_range(scenario).max.mul_div_ceil(1, 2),
+        )
     }
 
     /// Returns the time within which a node can hold the lease after the faults. `V10` explains the formula.

@@ -28,6 +28,8 @@ mod disk_part;
 pub mod eras;
 pub mod evidence;
 mod faults;
+#[doc(hidden)]
+pub mod internal;
 mod map_log;
 mod planted_bugs;
 pub mod properties;

@@ -199,6 +199,10 @@ interregnum_sim::planted_bugs! {
     "P44" = "erases-before-pointer", caught by "A6":
         "a node erases its log when the snapshot is durable, but not yet the pointer to it",
         or by [("A3", "a majority loses the entries"), ("A1", "a promise omits the erased slots")];
+    "P45" = "fixed-timing", caught by "V1":
+        "rounds never grow, and a new leader proposes all old slots at once, so that busy nodes elect each other forever";
+    "P46" = "gives-up-on-slow-disk", caught by "V1":
+        "a leader takes each slow sync for a hung disk, and steps down before it has decided anything";
     "M1" = "applies-after-stop", caught by "A5":
         "a node applies the entries after a stop to its slots and sessions",
         or by [("A10", "the handover has another slot than the stop")];

@@ -6,7 +6,7 @@ use crate::faults::damage::{DiskReliability, may_occur};
 use interregnum_core::paxos::{Config, ConfigError, Lease, Rules, Settings as CoreSettings};
 use interregnum_core::{NodeId, Ppm, Span, Window};
 use interregnum_sim::scenario::Mistake;
-use interregnum_sim::scenario::{ChaosKind, Duration, Members, Scenario};
+use interregnum_sim::scenario::{ChaosKind, Duration, Members, Scenario, internal};
 use interregnum_sim::system::RandomSettings;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 #[serde(deny_unknown_fields, default)]
 pub struct PaxosSettings {
     /// The length of a heartbeat round, chosen at random for each round. By default, a round lasts a little longer
-    /// than a message and its answer can take.
+    /// than a message and its answer can take. While answers come later, rounds last a multiple of this.
     pub heartbeat: Option<Heartbeat>,
     /// A leader steps down after this many rounds without answers from a majority.
     #[schemars(range(min = 2, max = 1_000_000_000))]
@@ -45,14 +45,21 @@ pub struct PaxosSettings {
     pub mirror: bool,
 }
 
-/// The range from which the length of a heartbeat round is chosen.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+/// The range from which the length of a heartbeat round is chosen. One duration stands for both ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(transform = internal::allow_duration)]
 pub struct Heartbeat {
     /// The shortest round.
     pub min: Duration,
     /// The longest round.
     pub max: Duration,
+}
+
+impl<'de> Deserialize<'de> for Heartbeat {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        internal::read_range(deserializer).map(|[min, max]| Self { min, max })
+    }
 }
 
 /// Terms of the leader's lease.
@@ -127,7 +134,9 @@ impl PaxosSettings {
         let members = scenario.workload.get(Members::FIELD);
         let has_stops =
             members.is_some_and(|it| *it != json!({}) && *it != json!({ "changeable": true }));
-        match Config::new(rules, if is_spare { NodeId(0) } else { me }, settings) {
+        let is_searched = scenario.explore.is_some() || scenario.choices.is_some();
+        let config = Config::new(rules, if is_spare { NodeId(0) } else { me }, settings);
+        match config.map(|config| if is_searched { config.for_search() } else { config }) {
             Ok(config) if mistakes.is_empty() && !has_stops => return Ok(config.without_stops()),
             Ok(config) if mistakes.is_empty() => return Ok(config.for_node(me)),
             Ok(_) => {}
@@ -295,7 +304,7 @@ impl PaxosSettings {
         let snapshot_fetch =
             clock_error.longest_real_time(round.times(2)) + delay.times(4) + sync.times(4);
         let leader = election + snapshot_fetch;
-        let max_log_length = self.snapshot_every.saturating_add(self.retained);
+        let max_log_length = self.longest_log(scenario);
         // A node writes a snapshot with up to four syncs. During each, the leader's log grows by one window. Another
         // window may already be proposed.
         let slots_to_fetch = max_log_length.saturating_add(self.window.saturating_mul(5));
@@ -307,7 +316,32 @@ impl PaxosSettings {
             + sync.times(7);
         let catch_up = CatchUpBounds { within, log: max_log_length };
         let clients = load.client_settings(scenario).roaming_count();
-        LivenessBounds { leader, patience: load.patience(scenario), clients, catch_up }
+        let recovery = (delay.times(2) + sync.times(3)).times(self.recovery_windows());
+        LivenessBounds {
+            leader,
+            patience: load.patience(scenario).max(recovery),
+            clients,
+            catch_up,
+        }
+    }
+
+    /// Returns the most slots in the log of any node, also one with settings of its own.
+    fn longest_log(&self, scenario: &Scenario) -> u64 {
+        let mut longest = self.snapshot_every.saturating_add(self.retained);
+        for node in &scenario.node_settings {
+            // A system that contains the log has its settings in `log`.
+            let own = node.settings.get("log").and_then(Value::as_object).unwrap_or(&node.settings);
+            let value_of = |name, common| own.get(name).and_then(Value::as_u64).unwrap_or(common);
+            let retained = value_of("retained", self.retained);
+            longest = longest
+                .max(value_of("snapshot_every", self.snapshot_every).saturating_add(retained));
+        }
+        longest
+    }
+
+    /// Returns the highest number of windows in which a new leader proposes old slots again.
+    pub(super) fn recovery_windows(&self) -> u64 {
+        self.snapshot_every.saturating_add(self.window).div_ceil(self.window.min(self.batch).max(1))
     }
 }
 

@@ -96,7 +96,7 @@ macro_rules! implement_system {
                 if mistakes.is_empty() {
                     let has_leases = setup.settings.lease.is_some();
                     let requests = KvRequests::new(setup.load, has_leases);
-                    Ok(Box::new(RetryingClients::new(setup.load.client_settings(setup.scenario), requests)))
+                    setup.load.client_settings(setup.scenario).adaptive_workload(requests)
                 } else {
                     Err(mistakes)
                 }
@@ -149,6 +149,13 @@ macro_rules! implement_system {
 
             fn service(&self) -> Option<&'static Property> {
                 Some(&properties::V1)
+            }
+
+            fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {
+                // A client may try each node with a timeout that has grown to two answers.
+                let search = slowness.round_trip().times(4 * u64::from(setup.scenario.cluster.nodes));
+                let promise = SlowService::within(&properties::V1, self.calm_bound(setup) + search);
+                Some(crate::internal::with_slow_log(promise, (setup.settings, setup.scenario), slowness))
             }
 
             fn is_answer(reply: &<$log as Machine>::Reply) -> bool {

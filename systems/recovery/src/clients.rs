@@ -1,11 +1,16 @@
 //! The workload. Each client waits for the next result of the job.
 
+use crate::settings::RecoverySettings;
+use interregnum_core::leadership::RoleName;
 use interregnum_core::paxos;
 use interregnum_core::recovery::{Call, Epochs, JobResult, Reply};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{Duration, Scenario};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+/// The name of the role of the director.
+pub(crate) const DIRECTOR_ROLE: &str = "fault management";
 
 /// The clients of the job.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -20,6 +25,8 @@ pub struct ResultLoad {
     pub staying: u32,
     /// The average pause of a client after an answer.
     pub pause: Duration,
+    /// The names of further roles for which the services stand, with `elects_director`. The director leaves them to others.
+    roles: Vec<String>,
     /// The last task with a result that any client knows.
     #[serde(skip)]
     newest_task: u64,
@@ -27,11 +34,40 @@ pub struct ResultLoad {
 
 impl Default for ResultLoad {
     fn default() -> Self {
-        Self { clients: 2, staying: 0, pause: Duration(Span::millis(20)), newest_task: 0 }
+        Self {
+            clients: 2,
+            staying: 0,
+            pause: Duration(Span::millis(20)),
+            roles: Vec::new(),
+            newest_task: 0,
+        }
     }
 }
 
 impl ResultLoad {
+    /// Returns the further roles.
+    pub(super) fn further_roles(
+        &self,
+        settings: &RecoverySettings,
+    ) -> Result<Vec<RoleName>, Vec<Mistake>> {
+        if !self.roles.is_empty() && !settings.elects_director {
+            let mistake = Mistake::new("workload.roles", "no service elects the leaders of roles");
+            return Err(vec![mistake.with_help("set `settings.elects_director` to true")]);
+        }
+        let mut roles = Vec::new();
+        for (index, name) in self.roles.iter().enumerate() {
+            let role =
+                RoleName::new(name).filter(|role| !roles.contains(role) && name != DIRECTOR_ROLE);
+            let Some(role) = role else {
+                let message = format!("expected a new name of 1 to {} bytes", RoleName::MAX_BYTES);
+                return Err(vec![Mistake::new(format!("workload.roles[{index}]"), message)]);
+            };
+            roles.push(role);
+        }
+        Ok(roles)
+    }
+
+    /// Clients ask again after a sixteenth of their timeout. So one that pauses for long does not ask all the time.
     pub(super) fn client_settings(&self, scenario: &Scenario) -> ClientSettings {
         // One message to the node, and one back.
         let round_trip = scenario.network.delay.longest().times(2);
@@ -41,7 +77,10 @@ impl ResultLoad {
             nodes: scenario.cluster.nodes,
             pause: self.pause.0,
             answer: round_trip,
-            timeout: round_trip.times(2).max(Span::millis(200)),
+            timeout: round_trip
+                .times(2)
+                .max(Span::millis(200))
+                .max(self.pause.0.mul_div_floor(1, 8)),
         }
     }
 

@@ -46,7 +46,7 @@ use checks::checkpoints::{abandoned_work, kept_states, rollback, saved_states};
 use checks::epochs::{accusations, assignments, directors, growth, reports};
 use checks::evidence;
 use checks::job::{idle_programs, lockstep, progress, results};
-use checks::measurements::{formulas, recovery_counts, training};
+use checks::measurements::{formulas, recovery_counts, roles, slowest_rank, training, waits};
 use faults::{needed_nodes, targets};
 use interregnum_core::paxos::{self, CorrectRules, record};
 use interregnum_core::recovery::{
@@ -118,10 +118,13 @@ impl System for RecoverySystem {
 
     fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<Process>, Vec<Mistake>> {
         let rules = Planted::of(setup.mutant);
+        let further_roles = setup.load.further_roles(setup.settings)?;
         let mut processes = Vec::new();
         for node in NodeId::first(setup.scenario.cluster.nodes.max(1)) {
+            let config = setup.settings.config(rules.clone(), node, setup.scenario)?;
+            let config = config.with_further_roles(further_roles.clone());
             for part in [MANAGER, PROXY, PROGRAM, LIBRARY] {
-                let config = setup.settings.config(rules.clone(), node, setup.scenario)?;
+                let config = config.clone();
                 let is_manager = part == MANAGER;
                 let records = if is_manager { initial_records(&config, node) } else { Vec::new() };
                 let id = ProcessId { node, part };
@@ -135,7 +138,7 @@ impl System for RecoverySystem {
         &self,
         setup: &Setup<'_, Self>,
     ) -> Result<Box<dyn Workload<Process>>, Vec<Mistake>> {
-        setup.load.client_settings(setup.scenario).workload(setup.load.clone())
+        setup.load.client_settings(setup.scenario).adaptive_workload(setup.load.clone())
     }
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Process>>> {
@@ -158,6 +161,8 @@ impl System for RecoverySystem {
             accusations::AccusationCheck::new(settings, scenario).into_check(),
             assignments::AssignmentCheck::new(settings.on_loss).into_check(),
             Box::new(recovery_counts::RecoveryCounts::new(settings, scenario)),
+            Box::new(waits::WaitsForNodes::new(settings, scenario)),
+            Box::new(slowest_rank::SlowestRank::default()),
             Box::new(training::TrainingCurve::new()),
         ];
         let calm_bound = self.calm_bound(setup);
@@ -166,7 +171,7 @@ impl System for RecoverySystem {
             checks.push(progress::ProgressCheck::new(task, task_bound, calm_bound).into_check());
         }
         checks.extend(stack::checks::<_, Epochs, CorrectRules>(
-            &settings.log,
+            &settings.log_settings(scenario),
             &settings.log_scenario(scenario),
         ));
         if settings.on_loss == OnLoss::Shrink {
@@ -176,6 +181,11 @@ impl System for RecoverySystem {
         }
         if settings.elects_director {
             checks.push(directors::DirectorCheck::default().into_check());
+        }
+        if let Ok(roles) = setup.load.further_roles(settings)
+            && !roles.is_empty()
+        {
+            checks.push(roles::RoleLeaders::new(&roles).into_check());
         }
         if setup.mutant.is_some() {
             let counter = |config: &Config<Planted>| Some(config.rules.counter());
@@ -238,6 +248,19 @@ impl System for RecoverySystem {
 
     fn service(&self) -> Option<&'static Property> {
         Some(&properties::FL1)
+    }
+
+    fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {
+        let promise = SlowService::within(&properties::FL1, self.calm_bound(setup));
+        Some(setup.settings.slow_service(promise, setup.scenario, slowness))
+    }
+
+    fn calm_allowance(process: &Process, config: &Config<Planted>) -> Span {
+        process.extra_wait(config).times(settings::MAX_FAILED_EPOCHS)
+    }
+
+    fn is_work(timer: &<Process as Machine>::Timer) -> bool {
+        matches!(timer, Layers::Upper(recovery::Timer::Work))
     }
 
     fn is_answer(reply: &<Process as Machine>::Reply) -> bool {

@@ -3,9 +3,10 @@
 use interregnum_core::leadership::{self, ProcessLayout, Terms};
 use interregnum_core::paxos::CorrectRules;
 use interregnum_core::recovery::{Config, ConfigError, LossPolicy, Rules, Settings};
-use interregnum_paxos::{PaxosSettings, stack};
+use interregnum_paxos::internal::{time_for_two_renewals, with_slow_log};
+use interregnum_paxos::{Heartbeat, PaxosSettings, stack};
 use interregnum_sim::prelude::*;
-use interregnum_sim::scenario::{Delay, Duration, Scenario};
+use interregnum_sim::scenario::{Cluster, Delay, Duration, Scenario};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -44,12 +45,13 @@ pub struct RecoverySettings {
     pub ranks: Option<u8>,
     /// The way in which the job goes on after it has lost a node. It needs at least two nodes in any case.
     pub on_loss: OnLoss,
-    /// The number of nodes that keep the replicated log. By default five, or all nodes if there are fewer.
+    /// The number of nodes that keep the replicated log. They are the first ones. By default five, or all nodes if there are
+    /// fewer. Up to 15 are used if the log then survives the loss of any of `cluster.groups` that has a minority of the nodes.
     pub keepers: Option<u8>,
     /// If true, the services elect the one that directs the recovery: it leads the role "fault management". Otherwise,
     /// the service on the leader of the log directs it.
     pub elects_director: bool,
-    /// The settings of the log.
+    /// The settings of the log. By default, its rounds last at least as long as `beat`, if that is a second or more.
     pub log: PaxosSettings,
     /// The average time of a step of the job.
     pub step: Duration,
@@ -86,7 +88,7 @@ impl Default for RecoverySettings {
 /// The number of epochs that may fail after the faults. The faults interrupt one, and one contains a node that turns
 /// out to be unusable. Two leave out the wrong one of two nodes. Two more fail because a node is left out only after
 /// its second failure.
-const MAX_FAILED_EPOCHS: u64 = 6;
+pub(crate) const MAX_FAILED_EPOCHS: u64 = 6;
 /// The number of further epochs that may fail because the job tries to use a node again that cannot reach the others.
 const MAX_FAILED_GROWTH: u64 = 4;
 
@@ -101,7 +103,16 @@ impl RecoverySettings {
     /// Returns the number of nodes that keep the log.
     #[must_use]
     pub fn keeper_count(&self, scenario: &Scenario) -> u8 {
-        self.keepers.unwrap_or(5).min(scenario.cluster.nodes)
+        let Cluster { nodes, groups } = &scenario.cluster;
+        let survives_each_group = |count: &u8| {
+            let mut minorities =
+                groups.values().filter(|group| group.len() * 2 < usize::from(*nodes));
+            minorities.all(|group| {
+                group.iter().filter(|node| *node < count).count() * 2 < usize::from(*count)
+            })
+        };
+        let default = || (5..=15.min(*nodes)).find(survives_each_group).unwrap_or(5);
+        self.keepers.unwrap_or_else(default).min(*nodes)
     }
 
     /// Returns the same scenario with only the nodes that keep the log.
@@ -110,6 +121,18 @@ impl RecoverySettings {
         let mut scenario = scenario.clone();
         scenario.cluster.nodes = self.keeper_count(&scenario);
         scenario
+    }
+
+    /// Returns the settings of the log. A job with rare heartbeats gains nothing from a log with frequent ones.
+    pub(super) fn log_settings(&self, scenario: &Scenario) -> PaxosSettings {
+        let mut log = self.log.clone();
+        if let Some(beat) = self.beat.filter(|beat| beat.0 >= Span::secs(1))
+            && log.heartbeat.is_none()
+            && beat.0 > log.heartbeat_range(scenario).min
+        {
+            log.heartbeat = Some(Heartbeat { min: beat, max: Duration(beat.0.mul_div_ceil(3, 2)) });
+        }
+        log
     }
 
     /// Returns the highest number of ranks on a node.
@@ -180,7 +203,9 @@ impl RecoverySettings {
         let settings = self.core_settings(scenario);
         let is_keeper = me.0 < settings.keepers;
         let log = is_keeper
-            .then(|| self.log.config(CorrectRules, me, &self.log_scenario(scenario)))
+            .then(|| {
+                self.log_settings(scenario).config(CorrectRules, me, &self.log_scenario(scenario))
+            })
             .transpose();
         let log = log.map_err(|mistakes| {
             mistakes.into_iter().map(stack::with_log_path).collect::<Vec<_>>()
@@ -196,6 +221,7 @@ impl RecoverySettings {
         let config = Config::new(rules, me, settings, log)
             .map_err(|error| vec![Mistake::new(setting_path(error, self.task), error.to_string())])?
             .with_loss_policy(self.on_loss.into())
+            .with_groups(scenario.cluster.groups.values().map(|nodes| node_set(nodes)).collect())
             .with_library_process();
         Ok(match roles {
             Some(roles) => config.with_roles(roles),
@@ -243,7 +269,7 @@ impl RecoverySettings {
     /// each heartbeat, so a log that lags never catches up.
     pub(super) fn endless_backlog(&self, scenario: &Scenario) -> Option<Mistake> {
         let Settings { ranks, beat, .. } = self.core_settings(scenario);
-        let round = self.log.heartbeat_range(scenario).min.as_nanos();
+        let round = self.log_settings(scenario).heartbeat_range(scenario).min.as_nanos();
         let proposed = (round / beat.as_nanos().max(1)).saturating_mul(ranks.into());
         let loss_ppm = u64::from(scenario.network.loss.as_ppm());
         let lost = proposed.min(self.log.window).saturating_mul(loss_ppm) / 1_000_000;
@@ -259,7 +285,7 @@ impl RecoverySettings {
 
     /// Returns the longest time for which a log has no leader, if there are no other faults.
     fn log_election(&self, scenario: &Scenario) -> Span {
-        stack::bounds(&self.log, &self.log_scenario(scenario)).leader
+        stack::bounds(&self.log_settings(scenario), &self.log_scenario(scenario)).leader
     }
 
     /// Returns the timing of the sessions in which a director is elected. A session lasts twice as long as the election
@@ -319,6 +345,41 @@ impl RecoverySettings {
         (pause, self.log_election(scenario) + self.director_bound(scenario) + pause)
     }
 
+    /// Extends a promise by the slow steps until a result, and by the epochs that fail while the timeouts grow.
+    pub(super) fn slow_service(
+        &self,
+        mut promise: SlowService,
+        scenario: &Scenario,
+        slowness: &Slowness,
+    ) -> SlowService {
+        let Settings { beat, work, saving, interval, task, .. } = self.core_settings(scenario);
+        let slow = slowness.applied_to(scenario);
+        let round_trip = slow.network.delay.longest().times(2) + slow.disks.sync.longest();
+        let computing =
+            (work.max.times(self.highest_share(scenario)) + saving).times(slowness.times.into());
+        let step_count = interval.saturating_mul(3).saturating_add(task).saturating_add(3);
+        let steps = (computing + slowness.message.longest()).times(step_count);
+        let checkpoints = round_trip.times(step_count / interval.max(1));
+        // An epoch needs about ten round trips until it runs.
+        let failed_epochs = (round_trip.times(10) + computing.times(2)).times(MAX_FAILED_EPOCHS);
+        promise.within = promise.within + steps + checkpoints + failed_epochs;
+        let log_scenario = self.log_scenario(scenario);
+        if self.elects_director {
+            let terms = self.director_terms(scenario);
+            let two_renewals = time_for_two_renewals(&log_scenario, slowness);
+            promise.within = promise.within + two_renewals.times(5);
+            promise = promise.needs_lease(
+                "settings.log.heartbeat",
+                terms.hold(),
+                two_renewals + terms.beat,
+            );
+        }
+        // In each beat, every other node sends a heartbeat, and repeats a contribution or a request.
+        let other_nodes = u64::from(scenario.cluster.nodes.saturating_sub(1));
+        promise = promise.needs_capacity(slowness, 4 * other_nodes, beat);
+        with_slow_log(promise, (&self.log_settings(scenario), &log_scenario), slowness)
+    }
+
     /// Returns the time after the faults within which a client must get a new result. The formula of `FL1` explains the
     /// sum.
     #[must_use]
@@ -352,6 +413,10 @@ impl RecoverySettings {
             // An accusation and a new epoch are two entries in the log. Each takes up to four messages and three syncs.
             + (delay.times(8) + sync.times(6)).times(failure_count)
     }
+}
+
+fn node_set(nodes: &[u8]) -> NodeSet {
+    nodes.iter().copied().map(NodeId).collect()
 }
 
 /// Returns a limit for the slowest message or sync of a step, on average over many steps. The longest of 63 random

@@ -117,7 +117,7 @@ impl System for RegisterSystem {
         mistakes.extend(setup.load.mistakes());
         if mistakes.is_empty() {
             let requests = clients::BlockRequests::new(setup.load.clone());
-            Ok(Box::new(RetryingClients::new(clients, requests)))
+            clients.adaptive_workload(requests)
         } else {
             Err(mistakes)
         }
@@ -187,6 +187,15 @@ impl System for RegisterSystem {
 
     fn service(&self) -> Option<&'static Property> {
         Some(&properties::V5)
+    }
+
+    fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {
+        // A call has up to three phases, each with two syncs. Twenty calls give the timeouts time to grow, and the clients time
+        // to get out of each other's way.
+        let within = self.calm_bound(setup) + slowness.round_trip().times(6 * 20);
+        let promise = SlowService::within(&properties::V5, within);
+        let clients = setup.load.client_settings(setup.settings, setup.scenario);
+        Some(promise.needs_capacity(slowness, 3 * u64::from(clients.clients), clients.timeout))
     }
 
     fn is_answer(reply: &Reply<u64>) -> bool {

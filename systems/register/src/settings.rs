@@ -15,7 +15,7 @@ pub struct RegisterSettings {
     /// The time after which a coordinator asks the bricks again that have not answered. By default, this is the
     /// longest time that an answer takes.
     pub again: Option<Duration>,
-    /// The number of times that a coordinator asks before it gives up.
+    /// The number of times that a coordinator asks before it gives up. It grows while answers come after that.
     pub tries: u8,
 }
 

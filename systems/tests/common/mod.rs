@@ -3,6 +3,8 @@
 mod causes;
 mod idle_faults;
 mod limits;
+mod notation;
+mod slowness;
 mod verdicts;
 
 use crate::support::{merged, scenario_of};

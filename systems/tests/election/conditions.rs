@@ -53,7 +53,7 @@ fn a_leader_can_renew_faster_than_the_resource_stores_periods() {
         "workload": { "clients": 10 },
         "disks": { "sync": constant("30ms") },
     });
-    assert_too_short(fields, "check_every", "100ms");
+    assert!(held(&scenario(fields), 0).counts["served"] > 100);
 }
 
 #[test]

@@ -60,7 +60,8 @@ fn is_moot(
 
 impl MootCheck {
     /// Tries a step on a copy of a running process. Returns its state, and the effects that other nodes can observe,
-    /// as text. The counts of replies are left out, and so are messages that are themselves moot.
+    /// as text. The counts of replies are left out, and so are messages that are themselves moot. The measured time of attempts
+    /// only sets a timer, which a search fires at any time.
     fn try_step(
         &self,
         id: ProcessId,
@@ -77,7 +78,10 @@ impl MootCheck {
             }
             _ => true,
         });
-        let text = format!("{machine:?} {:?}", host.1);
+        let state = format!("{machine:?}");
+        let (before, measured) = state.split_once("abandoned: ")?;
+        let (_, after) = measured.split_once("slow_attempt_time: ")?.1.split_once(' ')?;
+        let text = format!("{before}{after} {:?}", host.1);
         Some(
             text.split("replies: ").map(|part| part.trim_start_matches(char::is_numeric)).collect(),
         )

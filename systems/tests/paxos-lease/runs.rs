@@ -93,16 +93,16 @@ fn slow_network() -> Value {
 }
 
 #[test]
-fn times_that_are_too_short_for_the_network_are_named() {
-    let range = |max| json!({ "min": "300ms", "max": max });
-    for (path, too_short, long_enough) in [
-        ("settings.grant", json!("400ms"), json!("700ms")),
-        ("settings.attempt", range("390ms"), range("900ms")),
-    ] {
-        let violation = run(&with(&slow_network(), path, too_short), 0).violation.expect(path);
-        assert!(violation.broken.as_ref().is_some_and(|why| why.contains(path)), "{violation:?}");
-
-        let prepared = prepare(&with(&slow_network(), path, long_enough));
+fn a_short_lease_is_named_and_a_short_pause_between_attempts_grows() {
+    let violation =
+        run(&with(&slow_network(), "settings.grant", json!("400ms")), 0).violation.unwrap();
+    assert!(
+        violation.broken.as_ref().is_some_and(|why| why.contains("settings.grant")),
+        "{violation:?}"
+    );
+    let pause = json!({ "min": "300ms", "max": "390ms" });
+    for (path, value) in [("settings.grant", json!("700ms")), ("settings.attempt", pause)] {
+        let prepared = prepare(&with(&slow_network(), path, value));
         assert_eq!(prepared.warnings(), []);
         assert!((0..20).all(|seed| prepared.run(seed).observed == Observed::Held), "{path}");
     }

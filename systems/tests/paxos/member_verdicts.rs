@@ -94,7 +94,7 @@ fn clients_that_are_never_served_can_be_limited() {
     let overloaded = scenario_of(
         "paxos",
         &json!({
-            "cluster": { "nodes": 3 }, "settings": { "window": 1 }, "duration": "5s",
+            "cluster": { "nodes": 3 }, "settings": { "window": 1, "snapshot_every": 10 }, "duration": "5s",
             "disks": { "sync": { "min": "20ms", "mean": "30ms" } },
             "workload": { "clients": 150, "pause": "1ms", "reads": "0%" },
             "expect": { "at_most": { "clients_never_served": 0 } },

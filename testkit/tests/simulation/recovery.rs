@@ -138,3 +138,33 @@ fn clients_must_be_served_while_the_faults_do_not_change() {
     let front = Simulation::<Node>::of_kind("front", 1, move |_, _| script);
     without_first_node(front.kind::<Node>("back", 3, move |_, _| script)).assert_holds(0..5);
 }
+
+#[test]
+fn service_under_slowness_is_judged_only_if_the_test_asks_for_it() {
+    /// Answers only while it has the echo of a recent tick from the other node.
+    fn answer<const TICKS: u64>(node: &mut Node, input: Input<Node>, cx: &mut Context<'_, Node>) {
+        let me = cx.me().node;
+        match input {
+            Input::Timer(()) => cx.send(ProcessId::main(NodeId(1 - me.0)), 2 * node.number),
+            Input::Message { from, message } if message % 2 == 0 => cx.send(from, message + 1),
+            Input::Message { message, .. } => drop(node.received.insert(me, message / 2)),
+            Input::Call { id, .. }
+                if node.received.get(&me).is_some_and(|tick| tick + TICKS > node.number) =>
+            {
+                cx.reply(id, 0);
+            }
+            _ => {}
+        }
+    }
+    let test = |script| {
+        let slow: Fault =
+            serde_json::from_str(r#"{ "at": "1s", "delay": { "extra": "200ms" } }"#).unwrap();
+        let test = simulation(2, script).clients(1, |_| ()).faults([slow]).lasting(Span::secs(9));
+        test.needs_all_nodes().serves_within(Span::secs(2))
+    };
+    let asking =
+        |script| test(script).serves_under_slowness(|slowness| slowness.round_trip().times(10));
+    test(answer::<10>).assert_holds(0..2);
+    failure(asking(answer::<10>), 0..1, &["under this slowness the limit is"]);
+    asking(answer::<100>).assert_holds(0..2);
+}

@@ -1,10 +1,13 @@
 //! The sessions of nodes: the service renews that of its own node, and reports those of others that have expired.
 
+use super::silences::Silence;
 use super::{SeenSession, Service};
-use crate::leadership::message::{Change, RoleKey, SessionId};
+use crate::internal::FIXED_TIMING;
+use crate::leadership::message::{Change, RoleKey, SessionId, Ticket};
 use crate::leadership::rules::Rules;
-use crate::leadership::{Config, RoleLog};
-use crate::{Deadline, LocalTime, NodeId};
+use crate::leadership::{Config, LeadershipProcess, RoleLog};
+use crate::starts::StartNumber;
+use crate::{Context, Deadline, Layers, LocalTime, NodeId};
 use alloc::vec::Vec;
 
 impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
@@ -108,8 +111,9 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
 
     /// Proposes to expire the sessions that were not renewed within their duration, by this node's clock.
     ///
-    /// The duration counts from the moment at which this node saw the last renewal. The proposal names that renewal, so
-    /// it has no effect if the log contains a later one that this node has not seen.
+    /// The duration counts from the moment at which this node saw the last renewal, less the time for which its earlier
+    /// starts have seen it. The proposal names that renewal, so it has no effect if the log contains a later one that this
+    /// node has not seen.
     pub(super) fn expire_sessions(
         &mut self,
         config: &Config<R>,
@@ -141,11 +145,45 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
                 None => {
                     let waiting_time =
                         config.rules.expiry_wait(session.lasts, config.terms.session);
-                    let expires_at = Deadline::after(now, waiting_time);
+                    let waited = self.earlier_silences.length(node, id, renewal);
+                    let expires_at = Deadline::after(now, waiting_time - waited);
                     self.seen_sessions
                         .insert(node, SeenSession { session: id, renewal, expires_at });
                 }
             }
+        }
+    }
+
+    /// Stores the silence of each node whose renewal is more than two beats overdue. While all nodes renew in time, nothing is
+    /// written. The first start of a node stores nothing either, which delays an expiry by at most one start.
+    pub(super) fn store_silences(
+        &self,
+        config: &Config<R>,
+        now: LocalTime,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+    ) {
+        if self.starts.current <= StartNumber(1) || !self.starts.durable {
+            return;
+        }
+        let mut volume = None;
+        for (&node, seen) in &self.seen_sessions {
+            let Some(lasts) = self.log.app().session(node).map(|session| session.lasts) else {
+                continue;
+            };
+            let length = lasts - seen.expires_at.remaining(now);
+            let silence = Silence { node, session: seen.session, renewal: seen.renewal, length };
+            // The next start of this node replaces its own session. And once an expiry is due, the stored silence is long enough.
+            let is_needed = node != cx.me().node
+                && length > config.terms.beat.times(2)
+                && length < lasts
+                && !self.earlier_silences.know_later_than(&silence);
+            if is_needed && !cx.has_bug(FIXED_TIMING) {
+                cx.write_range(silence.place(), silence.records());
+                volume = Some(silence.place().volume);
+            }
+        }
+        if let Some(volume) = volume {
+            cx.sync(volume, Layers::Upper(Ticket::Found));
         }
     }
 }

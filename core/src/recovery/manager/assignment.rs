@@ -1,4 +1,8 @@
 //! Assigns the ranks of the next epoch to nodes.
+//!
+//! The second copy of a checkpoint is on the node of the next rank. So consecutive ranks get nodes of different groups, and
+//! the loss of a group leaves a copy of each checkpoint. That is possible unless one group must have more than half of the
+//! ranks.
 
 use super::conflicts::Selection;
 use crate::recovery::LossPolicy;
@@ -18,7 +22,9 @@ impl Selection<'_> {
     ///
     /// Nodes keep their ranks, because their own checkpoints are of that rank. The other ranks go to the nodes with the
     /// lowest `load`, which follows from their number of ranks. Of these, nodes that had a rank in the last epoch that
-    /// ran come first, because one of them must have a rank again, and then the least suspected nodes.
+    /// ran come first, because one of them must have a rank again. Then come the nodes outside the groups of the
+    /// neighbouring ranks, the least suspected nodes, and those whose groups have the fewest ranks. Finally, nodes
+    /// swap ranks if that separates two neighbours of one group. They then fetch the checkpoints of their new ranks.
     pub(super) fn assign_ranks(
         &self,
         available: NodeSet,
@@ -53,17 +59,62 @@ impl Selection<'_> {
             if nodes_by_rank[index].is_none() {
                 nodes_by_rank[index] = available.iter().min_by_key(|node| {
                     let own_count = count(&nodes_by_rank, *node);
-                    (load(own_count), !required.contains(*node), suspicions[*node], *node)
+                    let is_mate = |other: &&Option<NodeId>| {
+                        other.is_some_and(|other| self.share_group(*node, other))
+                    };
+                    let neighbours = [index + 1, index + rank_count - 1];
+                    let neighbours = neighbours.map(|index| nodes_by_rank[index % rank_count]);
+                    let is_beside_mate = neighbours.iter().any(|other| is_mate(&other));
+                    let mate_count = nodes_by_rank.iter().filter(is_mate).count();
+                    let is_optional = !required.contains(*node);
+                    (
+                        load(own_count),
+                        is_optional,
+                        is_beside_mate,
+                        suspicions[*node],
+                        mate_count,
+                        *node,
+                    )
                 });
             }
         }
-        let working: NodeSet = nodes_by_rank.iter().flatten().copied().collect();
+        let mut nodes_by_rank: Vec<_> = nodes_by_rank.into_iter().collect::<Option<_>>()?;
+        self.separate_groups(&mut nodes_by_rank);
+        let working: NodeSet = nodes_by_rank.iter().copied().collect();
         let has_overlap = required.is_empty() || !required.intersection(working).is_empty();
         let latest_life = |node| table.latest_life(node);
-        let ranks =
-            nodes_by_rank.into_iter().map(|node| latest_life(node?)).collect::<Option<_>>()?;
+        let ranks = nodes_by_rank.into_iter().map(latest_life).collect::<Option<_>>()?;
         let spares =
             available.difference(working).iter().map(latest_life).collect::<Option<_>>()?;
         has_overlap.then_some((ranks, spares))
+    }
+
+    fn share_group(&self, one: NodeId, other: NodeId) -> bool {
+        self.groups.iter().any(|group| group.contains(one) && group.contains(other))
+    }
+
+    /// Reorders a ring of nodes until no neighbours share a group, as far as that is possible.
+    ///
+    /// A step reverses the ranks between two places of the ring, which changes only the pairs at these two places. For example,
+    /// the groups `a a b c b` become `a b a c b`. Each step removes a pair of one group, so there are fewer steps than ranks.
+    fn separate_groups(&self, ring: &mut [NodeId]) {
+        let count = ring.len();
+        let find_step = |ring: &[NodeId]| {
+            let next = |index: usize| ring[(index + 1) % count];
+            let mut bad_places =
+                (0..count).filter(|index| self.share_group(ring[*index], next(*index)));
+            bad_places.find_map(|bad| {
+                let fits = |other: &usize| {
+                    *other != bad
+                        && !self.share_group(ring[bad], ring[*other])
+                        && !self.share_group(next(bad), next(*other))
+                };
+                let other = (0..count).filter(fits).min_by_key(|other| other.abs_diff(bad))?;
+                Some(bad.min(other) + 1..=bad.max(other))
+            })
+        };
+        while let Some(ranks) = find_step(ring) {
+            ring[ranks].reverse();
+        }
     }
 }

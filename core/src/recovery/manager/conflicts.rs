@@ -50,6 +50,8 @@ pub(super) struct Selection<'a> {
     /// The pairs of nodes that cannot work together.
     pub(super) conflicts: &'a [(NodeId, NodeId)],
     pub(super) suspicions: &'a NodeMap<Suspicion>,
+    /// The sets of nodes that may fail together.
+    pub(super) groups: &'a [NodeSet],
 }
 
 /// The number of choices after which the search for nodes without any conflict is given up.

@@ -124,8 +124,8 @@ impl Manager {
         }
         let settings = config.settings();
         if self.coordinator.epoch != Some(self.table.current()) {
-            self.coordinator
-                .on_epoch(self.table.current(), Deadline::after(now, settings.recovery));
+            let must_run_by = Deadline::after(now, self.recovery_time(config));
+            self.coordinator.on_epoch(self.table.current(), must_run_by);
         }
         let available = self.available_nodes(config, now);
         let has_timed_out = self.coordinator.must_run_by.is_passed(now);
@@ -161,6 +161,7 @@ impl Manager {
             overlap,
             conflicts: &conflicts,
             suspicions: &self.coordinator.suspicions,
+            groups: config.groups(),
         };
         let available = selection.without_conflicts(available);
         let load = |rank_count| config.rules.node_load(rank_count);
@@ -249,7 +250,8 @@ fn needs_new_epoch(
 /// 2 soon waits for node 1 in step 11. Node 2's accusation must not count, because node 1 is not at fault.
 ///
 /// If a node has restarted since the epoch was formed, its crash explains its conflicts. They count as one failure of
-/// its own, and not against the other nodes.
+/// its own, and not against the other nodes. The restart of a node with a rank also counts if it was too quick for an
+/// accusation.
 ///
 /// If the epoch did not run in time and no member accused another, the ranks that are not ready are at fault. If
 /// checkpoints are missing, no rank is.
@@ -275,7 +277,8 @@ fn find_conflicts(table: &Epochs) -> Vec<(NodeId, NodeId)> {
     let (explained, mut conflicts): (Vec<_>, Vec<_>) =
         conflicts.partition(|(one, other)| restarted.contains(*one) || restarted.contains(*other));
     let involved: NodeSet = explained.into_iter().flat_map(|(one, other)| [one, other]).collect();
-    conflicts.extend(involved.intersection(restarted).iter().map(|node| (node, node)));
+    let failed = involved.union(table.roster.working_nodes()).intersection(restarted);
+    conflicts.extend(failed.iter().map(|node| (node, node)));
     conflicts
 }
 
@@ -329,6 +332,7 @@ mod tests {
             overlap: RequiredOverlap::LastThatRan,
             conflicts: &conflicts,
             suspicions,
+            groups: &[],
         };
         let available = selection.without_conflicts(available);
         let (ranks, _) = selection.assign_ranks(available, |rank_count| rank_count)?;
@@ -364,6 +368,7 @@ mod tests {
             overlap: RequiredOverlap::LastThatRan,
             conflicts: &conflicts,
             suspicions: &suspicions,
+            groups: &[],
         };
         assert_eq!(selection.without_conflicts(nodes(&[0, 1, 2, 3, 4])), nodes(&[0, 1]));
     }

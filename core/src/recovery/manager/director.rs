@@ -17,7 +17,7 @@ use crate::{
 };
 use alloc::boxed::Box;
 
-/// The only role in the table of roles.
+/// The role of the director.
 const FAULT_MANAGEMENT: RoleName = RoleName::new("fault management").unwrap();
 
 /// The leader-election service as a part of the fault management service.
@@ -27,9 +27,10 @@ pub(in crate::recovery) struct Director(Box<RoleService>);
 type RoleConfig = leadership::Config<CorrectRules>;
 
 impl Director {
-    /// Starts the library, and asks to lead the role.
+    /// Starts the library, and asks to lead the role of the director and the further roles.
     pub(super) fn start<R: Rules>(
         config: &RoleConfig,
+        further_roles: &[RoleName],
         image: &DiskImage<<Recovery<R> as Machine>::Record>,
         cx: &mut Cx<'_, R>,
     ) -> Self {
@@ -45,6 +46,9 @@ impl Director {
         let mut service = RoleService::boot(config, &role_image, &mut cx);
         if let LeadershipProcess::Library(library) = &mut service {
             library.want(config, FAULT_MANAGEMENT, Priority::default(), &mut cx);
+            for role in further_roles {
+                library.want(config, *role, Priority::default(), &mut cx);
+            }
         }
         Self(Box::new(service))
     }
@@ -72,19 +76,19 @@ impl Director {
         None
     }
 
-    /// Gives up the role, so that another service directs the recovery.
-    pub(super) fn step_aside<R: Rules>(&mut self, config: &RoleConfig, cx: &mut Cx<'_, R>) {
+    /// Gives up a role, so that another service leads it.
+    fn step_aside<R: Rules>(&mut self, config: &RoleConfig, role: RoleName, cx: &mut Cx<'_, R>) {
         let me = cx.me();
         let mut host = RoleHost { outer: cx.host() };
         if let LeadershipProcess::Library(library) = &mut *self.0 {
-            library.step_aside(config, FAULT_MANAGEMENT, &mut Context::new(me, &mut host));
+            library.step_aside(config, role, &mut Context::new(me, &mut host));
         }
     }
 
-    /// Returns the term in which this service directs the recovery when its node's clock shows `now`, if it does.
-    pub(super) fn term(&self, now: LocalTime) -> Option<u64> {
+    /// Returns the term in which this service leads a role when its node's clock shows `now`, if it does.
+    fn term(&self, role: RoleName, now: LocalTime) -> Option<u64> {
         let LeadershipProcess::Library(library) = &*self.0 else { return None };
-        library.client().leading_epoch(FAULT_MANAGEMENT, now).map(|epoch| epoch.0)
+        library.client().leading_epoch(role, now).map(|epoch| epoch.0)
     }
 }
 
@@ -94,7 +98,26 @@ const MAX_STUCK_BEATS: u64 = 50;
 
 impl Manager {
     pub(in crate::recovery) fn term(&self, now: LocalTime) -> Option<u64> {
-        self.director.as_ref()?.term(now)
+        self.term_in(FAULT_MANAGEMENT, now)
+    }
+
+    pub(in crate::recovery) fn term_in(&self, role: RoleName, now: LocalTime) -> Option<u64> {
+        self.director.as_ref()?.term(role, now)
+    }
+
+    /// Lets a director give up each further role, so that one failure does not end the work and its management at once.
+    pub(super) fn leave_further_roles<R: Rules>(
+        &mut self,
+        config: &Config<R>,
+        now: LocalTime,
+        cx: &mut Cx<'_, R>,
+    ) {
+        let (Some(director), Some(roles)) = (&mut self.director, config.roles()) else { return };
+        for role in config.further_roles() {
+            if director.term(FAULT_MANAGEMENT, now).and(director.term(*role, now)).is_some() {
+                director.step_aside(roles, *role, cx);
+            }
+        }
     }
 
     pub(super) fn directs<R: Rules>(&self, config: &Config<R>, now: LocalTime) -> bool {
@@ -122,12 +145,12 @@ impl Manager {
         let is_stuck = self.term(now).is_some() && is_waiting && self.stuck.0 == changes;
         self.stuck = (changes, if is_stuck { self.stuck.1.saturating_add(1) } else { 0 });
         let Settings { beat, patience, .. } = *config.settings();
-        if self.stuck.1 >= MAX_STUCK_BEATS
+        if self.stuck.1 >= MAX_STUCK_BEATS.saturating_mul(self.timeouts.factor())
             && beat.times(self.stuck.1) >= patience
             && config.rules.steps_aside()
             && let (Some(director), Some(roles)) = (&mut self.director, config.roles())
         {
-            director.step_aside(roles, cx);
+            director.step_aside(roles, FAULT_MANAGEMENT, cx);
             self.stuck.1 = 0;
         }
     }

@@ -12,7 +12,8 @@
 //! epoch. If the disk lost the number of the node's start, the service halts: it could mistake itself for an
 //! earlier life with a rank. It can be started again once the disk is readable.
 //!
-//! The service repeats its requests to the log until they take effect (`requests`).
+//! The service repeats its requests to the log until they take effect (`requests`). In a slow cluster, it waits
+//! longer before it accuses a node (`timeouts`).
 
 mod assignment;
 mod conflicts;
@@ -20,10 +21,12 @@ mod coordinator;
 mod director;
 mod growth;
 mod requests;
+mod timeouts;
 
 use self::coordinator::Coordinator;
 use self::director::Director;
 pub(super) use self::director::outer_volume;
+use self::timeouts::Timeouts;
 use super::epochs::{Accusation, Command, Epochs};
 use super::id::{Epoch, NodeLife};
 use super::message::{Call, Heartbeat, Message, Notice, Record, Reply, Report, Ticket};
@@ -37,7 +40,7 @@ use crate::paxos::Paxos;
 use crate::starts::{StartCounter, StartNumber};
 use crate::{
     Deadline, DiskImage, DiskOutcome, DiskPlace, Input, Layered, Layers, Life, LocalTime, Machine,
-    NodeId, NodeMap, NodePart, NodeSet,
+    NodeId, NodeMap, NodePart, NodeSet, Span,
 };
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -83,6 +86,9 @@ pub(super) struct Manager {
     /// director waited for the next one.
     stuck: (u64, u64),
     coordinator: Coordinator,
+    timeouts: Timeouts,
+    /// The time at which this service entered its epoch, until that epoch runs.
+    not_running_since: Option<LocalTime>,
 }
 
 /// The latest information about another service.
@@ -90,6 +96,7 @@ pub(super) struct Manager {
 struct Peer {
     /// The time from which the node counts as dead.
     dead_from: Deadline,
+    heard_at: LocalTime,
     start: StartNumber,
     hears: NodeSet,
     /// The number of changes to the table that it knows.
@@ -134,7 +141,8 @@ impl Manager {
             cx.halt("the number of this start is unknown");
         }
         starts.make_durable(image, cx);
-        let director = config.roles().map(|roles| Director::start(roles, image, cx));
+        let director =
+            config.roles().map(|roles| Director::start(roles, config.further_roles(), image, cx));
         let now = cx.now();
         Self {
             log,
@@ -157,6 +165,8 @@ impl Manager {
             failed_request_count: 0,
             stuck: (0, 0),
             coordinator: Coordinator::new(config.settings().nodes),
+            timeouts: Timeouts::default(),
+            not_running_since: None,
         }
     }
 
@@ -275,9 +285,19 @@ impl Manager {
         heartbeat: Heartbeat,
         cx: &mut Cx<'_, R>,
     ) {
-        let dead_from = Deadline::after(cx.now(), config.settings().suspect);
+        let now = cx.now();
         let Heartbeat { start, hears, changes, .. } = heartbeat;
-        self.peers[from] = Peer { dead_from, start, hears, changes };
+        let gap = now.since(self.peers[from].heard_at);
+        // A much longer gap than the timeout was an outage.
+        if start == self.peers[from].start
+            && gap < self.timeouts.suspect(config.settings()).times(2)
+        {
+            self.timeouts.on_heartbeat(config.settings(), gap);
+        } else {
+            self.timeouts.on_node_returned();
+        }
+        let dead_from = Deadline::after(now, self.timeouts.suspect(config.settings()));
+        self.peers[from] = Peer { dead_from, heard_at: now, start, hears, changes };
         if heartbeat.leads {
             self.leader = Some(from);
         } else if self.leader == Some(from) {
@@ -312,10 +332,12 @@ impl Manager {
                 let report = Report { digest: unpublished.or(report.digest), ..*report };
                 let is_new = self.report != report;
                 self.report = report;
+                let must_accuse =
+                    self.timeouts.must_accuse(config.settings(), report.blame.is_some(), cx.now());
                 match report.blame {
-                    Some(accusation) => self.accuse(config, accusation, cx),
-                    None if is_new => self.request_missing_commands(config, cx),
-                    None => {}
+                    Some(accusation) if must_accuse => self.accuse(config, accusation, cx),
+                    _ if is_new => self.request_missing_commands(config, cx),
+                    _ => {}
                 }
             }
             (Notice::Hello(_), Stage::Launched(_)) => cx.probe("recovery/stale-hello"),
@@ -399,7 +421,7 @@ impl Manager {
         let now = cx.now();
         if self.timer.is_overdue(now) && config.rules.forgives_after_pause() {
             // While this process was paused, it could not hear the other nodes.
-            let dead_from = Deadline::after(now, config.settings().suspect);
+            let dead_from = Deadline::after(now, self.timeouts.suspect(config.settings()));
             for (_, peer) in self.peers.iter_mut() {
                 peer.dead_from = dead_from;
             }
@@ -407,9 +429,11 @@ impl Manager {
             self.accuse_silent_members(config, now, cx);
         }
         self.timer = PeriodicTimer::arm(config, now, cx);
+        self.timeouts.end_beat();
         self.request_missing_commands(config, cx);
         self.form_epoch_if_needed(config, now, cx);
         self.step_aside_if_stuck(config, now, cx);
+        self.leave_further_roles(config, now, cx);
         self.announce_run(config, cx);
         let heartbeat = Heartbeat {
             start: self.starts.current,
@@ -495,6 +519,7 @@ impl Manager {
             return;
         }
         self.handled_changes = self.table.changes;
+        self.timeouts.on_stable_step(config.settings(), self.table.stable.state.step);
         if self.table.current() > self.epoch {
             let report = self.report;
             self.enter_epoch(config, cx);
@@ -504,12 +529,18 @@ impl Manager {
         } else if !self.table.blames.is_empty() {
             self.leave_epoch(config, cx);
         }
+        if self.table.runs {
+            self.not_running_since = None;
+        }
         self.announce_run(config, cx);
     }
 
     /// Enters a new epoch. Any earlier work on this node ends, even if the node is no member of the new epoch.
     fn enter_epoch<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
         let previous = Epoch(self.table.current().0 - 1);
+        let now = cx.now();
+        self.timeouts.end_epoch(self.nodes_that_timed_out(config, now));
+        self.not_running_since = Some(now);
         self.epoch = self.table.current();
         self.report = Report::default();
         self.accusation = None;
@@ -520,6 +551,31 @@ impl Manager {
         let own_life = self.own_life(config);
         let is_member = self.table.roster.members().any(|member| member == own_life);
         self.stage = if is_member { ending } else { Stage::NotMember };
+    }
+
+    /// Returns the nodes for which the epoch that has just ended has waited in vain. Silent nodes do not count.
+    fn nodes_that_timed_out<R>(&self, config: &Config<R>, now: LocalTime) -> NodeSet {
+        let is_too_long = |since| now.since(since) >= self.recovery_time(config);
+        match self.accusation {
+            // Accusations of silence and of failed processes have no progress.
+            Some((_, Accusation { progress: 0, .. })) => NodeSet::EMPTY,
+            Some((_, Accusation { on, .. })) => on,
+            // The epoch did not run in time, and nothing shows which node is to blame.
+            None if self.not_running_since.is_some_and(is_too_long) => self.table.roster.nodes(),
+            None => NodeSet::EMPTY,
+        }
+    }
+
+    /// Returns the time after which an epoch that does not run is abandoned.
+    fn recovery_time<R>(&self, config: &Config<R>) -> Span {
+        config.settings().recovery.times(self.timeouts.factor())
+    }
+
+    /// Returns the time by which this service has lengthened its timeouts for one epoch.
+    pub(super) fn extra_wait<R>(&self, config: &Config<R>) -> Span {
+        let settings = config.settings();
+        let of_silence = self.timeouts.suspect(settings) - settings.suspect;
+        of_silence.max(self.recovery_time(config) - settings.recovery)
     }
 
     /// Tells the proxy that the epoch runs, and which checkpoints are still needed.

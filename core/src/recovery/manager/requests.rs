@@ -105,6 +105,10 @@ impl Manager {
         command: Command,
         cx: &mut Cx<'_, R>,
     ) {
+        // Nodes repeat their commands in each beat. The repetitions would make a slow log even slower.
+        if self.log.as_ref().is_some_and(|log| log.is_slow() && log.is_in_progress(&command)) {
+            return;
+        }
         match self.backlog.iter_mut().find(|waiting| have_same_subject(waiting, &command)) {
             Some(waiting) if *waiting < command => *waiting = command,
             Some(_) => {}

@@ -528,6 +528,8 @@ impl Proxy {
     fn report_awaited_nodes<R: Rules>(&mut self, config: &Config<R>, now: LocalTime) {
         let awaited_nodes = self.awaited_nodes(config);
         let is_late = self.accuse_after.is_passed(now) && !awaited_nodes.is_empty();
+        // A service that waits longer must learn that the wait is over.
+        self.report.blame = None;
         if !self.ranks.is_empty() && (is_late || self.library_watch.has_failed(now)) {
             let me = [config.me()].into_iter().collect();
             let on = if self.library_watch.is_silent() { me } else { awaited_nodes };

@@ -48,7 +48,8 @@ pub fn summary(style: TerminalStyle, summary: &ScenarioSummary) -> String {
     if summary.runs_to_explain().next().is_none() {
         let verdict = scenario_verdict(style, summary);
         let runs = format_count(summary.runs, "run");
-        let _ = writeln!(text, "{verdict}  {} in {runs}", describe_held(&summary.properties));
+        let held = describe_held(&summary.properties);
+        let _ = writeln!(text, "{verdict}  {held} in {runs}{}", summary.outage_remark());
     }
     text
 }
@@ -84,7 +85,8 @@ pub fn short_summary(style: TerminalStyle, summary: &ScenarioSummary, quiet: boo
     };
     let verdict = scenario_verdict(style, summary);
     let path = style.printable(&summary.case.path);
-    format!("{verdict}  {path}  {}{note}\n", style.dim(format_count(summary.runs, "run")))
+    let runs = style.dim(format_count(summary.runs, "run"));
+    format!("{verdict}  {path}  {runs}{note}{}\n", summary.outage_remark())
 }
 
 fn scenario_verdict(style: TerminalStyle, summary: &ScenarioSummary) -> String {

@@ -54,7 +54,7 @@ pub use process::{Crash, Pause, PowerLoss};
 pub use seam::{START_SEAM, SYNC_SEAM, SeamSide, SeamTrigger, WRITE_SEAM, seams_with};
 pub use socket::SocketFault;
 
-use super::{Duration, Target};
+use super::{Duration, Repetition, Target};
 use command::CommandStart;
 use named_fields::{AffectedLinks, AffectedNodes, LinkShare, NodeShare};
 use nested_fields::{SlowInFile, WhenInFile};
@@ -225,6 +225,9 @@ macro_rules! kinds {
             #[serde(deny_unknown_fields, expecting = "struct Fault")]
             pub(crate) struct FaultInFile {
                 when: WhenInFile,
+                /// Repeats the fault until the calm phase: at a fixed interval such as `"10s"`, or with a mean time between
+                /// failures such as `{"mean": "1h"}`.
+                pub(crate) every: Repetition,
                 $($(#[doc = $doc])+ $field: in_file!($Type $(, $InFile)?),)*
                 $($(#[doc = $named_doc])+ $named_field: $NamedType,)*
             }
@@ -239,7 +242,7 @@ macro_rules! kinds {
                 let when = when.map(WhenInFile::from);
                 $($(let $field = $field.map(<$InFile>::from);)?)*
                 let mut file =
-                    Self { at, lasts, when, reached_by, per_message, dice, limits, $($field,)* $($named_field,)* };
+                    Self { at, lasts, when, every: None, reached_by, per_message, dice, limits, $($field,)* $($named_field,)* };
                 file.move_fields_inside();
                 file
             }
@@ -250,6 +253,9 @@ macro_rules! kinds {
 
             fn try_from(mut file: FaultInFile) -> Result<Self, String> {
                 file.move_fields_outside()?;
+                if file.every.is_some() {
+                    return Err("only an entry of a scenario's `faults` can have `every`".to_owned());
+                }
                 let FaultInFile { at, lasts, when, reached_by, per_message, dice, limits, $($field,)* .. } = file;
                 let when = when.map(SeamTrigger::from);
                 $($(let $field = $field.map(<$InFile>::into);)?)*

@@ -4,10 +4,16 @@ mod fault_fields;
 mod faults;
 mod file_targets;
 
-use super::located_mistake::MAX_MISTAKES;
-use super::{Delay, Fault, MAX_FAULTS, Members, Mistake, Scenario, Target, path_step};
+use super::located_mistake::{MAX_MISTAKES, quote, suggest_name};
+use super::{
+    ChaosKind, Delay, Duration, Fault, MAX_FAULTS, Members, Mistake, Repetition, Scenario, Target,
+    path_step,
+};
 use interregnum_core::Span;
 use serde_json::Value;
+use std::collections::BTreeSet;
+
+const MAX_GROUP_DELAYS: usize = 500;
 
 /// The names that a system defines for use in scenarios.
 #[derive(Clone, Copy)]
@@ -114,7 +120,8 @@ impl ScenarioChecker<'_> {
         if scenario.max_events == 0 {
             self.add("max_events", "found `0`, expected at least 1", None);
         }
-        self.check_delay("network.delay", &scenario.network.delay);
+        self.check_network();
+        self.check_repetitions();
         self.check_delay("disks.sync", &scenario.disks.sync);
         if scenario.clocks.rate_ppm > 500_000 {
             let message = format!("found `{}`, expected at most 500000", scenario.clocks.rate_ppm);
@@ -127,6 +134,93 @@ impl ScenarioChecker<'_> {
             self.add_with_help("chaos.for", "no faults are chosen in 0s", help);
         }
         self.check_random_kinds();
+    }
+
+    fn check_network(&mut self) {
+        let scenario = self.scenario;
+        let Some(table) = scenario.delay_table() else {
+            return self.check_delay("network.delay", &scenario.network.delay);
+        };
+        self.check_delay("network.delay", &table.usual);
+        let known = &scenario.cluster.groups;
+        if table.between.len() > MAX_GROUP_DELAYS {
+            let message = format!(
+                "found {} entries, expected at most {MAX_GROUP_DELAYS}",
+                table.between.len()
+            );
+            return self.add("network.between", message, None);
+        }
+        let mut links = BTreeSet::new();
+        for (index, entry) in table.between.iter().enumerate() {
+            let path = format!("network.between[{index}]");
+            self.check_delay(&format!("{path}.delay"), &entry.delay);
+            for (side, name) in entry.groups.iter().enumerate() {
+                if !known.contains_key(name) {
+                    let help = suggest_name(name, "the groups", known.keys().map(String::as_str));
+                    let help =
+                        help.or_else(|| Some("list its nodes in `cluster.groups`".to_owned()));
+                    let message = format!("there is no group {}", quote(name));
+                    self.add(&format!("{path}.groups[{side}]"), message, help);
+                }
+            }
+            let [Some(first), Some(second)] = entry.groups.each_ref().map(|it| known.get(it))
+            else {
+                continue;
+            };
+            let [first, second] = [first, second].map(BTreeSet::from_iter);
+            let earlier_count = links.len();
+            for one in first {
+                let others = second.iter().filter(|other| **other != one);
+                links.extend(others.map(|other| (one.min(other), one.max(other))));
+            }
+            if links.len() == earlier_count {
+                let help = "the first entry that has a link counts, in both directions; reorder them, or leave this one out";
+                self.add_with_help(
+                    &format!("{path}.groups"),
+                    "this entry applies to no link",
+                    help,
+                );
+            }
+        }
+    }
+
+    fn check_repetitions(&mut self) {
+        // A random number of faults must still fit into a file.
+        const MAX_REPEATS: u64 = MAX_FAULTS as u64 / 2;
+        let scenario = self.scenario;
+        let mut count = 0_u64;
+        for (index, every) in scenario.repetitions() {
+            let path = format!("faults[{index}].every");
+            let Some(Duration(end)) = scenario.duration else {
+                let help = "add `duration` to the scenario";
+                return self.add_with_help(&path, "the repetitions have no end", help);
+            };
+            let fault = &scenario.faults[index];
+            let length = fault.lasts.unwrap_or_default().0;
+            let interval = match every {
+                Repetition::Fixed(interval) => interval.0,
+                Repetition::Mean(mean) => mean.0 + length,
+            };
+            if interval < length || interval == Span::ZERO {
+                let message = "the fault would begin again before it has ended";
+                return self.add_with_help(&path, message, "make `every` longer than `for`");
+            }
+            count =
+                count.saturating_add((end - fault.at.0).as_nanos() / interval.as_nanos().max(1));
+            if count > MAX_REPEATS {
+                let message =
+                    format!("faults repeat {count} times, expected at most {MAX_REPEATS}");
+                return self.add_with_help(
+                    &path,
+                    message,
+                    "lengthen `every`, or shorten `duration`",
+                );
+            }
+            let is_stop = fault.chaos_kind().is_some_and(ChaosKind::disconnects_nodes);
+            if is_stop && fault.lasts.is_none() {
+                self.add_with_help(&path, "the fault never ends, so it cannot repeat", "add `for`");
+            }
+        }
     }
 
     fn check_random_kinds(&mut self) {

@@ -6,10 +6,12 @@
 use super::cluster_info::ClusterInfo;
 use super::fault_generator::FaultGenerator;
 use super::kind_options::{is_left_to_episodes, is_untolerated};
+use super::slow_period::SlowPeriod;
 use super::stable_period::StablePeriod;
 use super::stopped_nodes::tolerated_stops;
 use super::{FaultList, THIRD_PPM, commands, episodes, hung_disks, spared_clients};
 use crate::cluster::rng::{RandomSource, SeededRng};
+use crate::run::configured_system::ConfiguredSystem;
 use crate::scenario::{
     Chaos, ChaosKind, ChaosLimits, Duration, MemberChange, NamedKind, Ratio, SeamTrigger,
 };
@@ -36,7 +38,12 @@ pub(super) struct RandomFaults {
 ///
 /// The episodes and each kind of independent faults have a random generator of their own, so another option for one does
 /// not change the faults of the others. At the end, faults beyond the limits are removed.
-pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64) -> RandomFaults {
+pub(super) fn random_faults(
+    system: &dyn ConfiguredSystem,
+    chaos: &Chaos,
+    cluster: &ClusterInfo<'_>,
+    seed: u64,
+) -> RandomFaults {
     let mut plan_rng = SeededRng::new(seed, RandomSource::Plan);
     let mut generated = RandomFaults::default();
     if chaos.limits == ChaosLimits::Tolerated
@@ -117,6 +124,9 @@ pub(super) fn random_faults(chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64)
     }
     generated.faults.sort_by_key(|fault| fault.at);
     generated.add_stable_period(chaos, cluster, seed);
+    if generated.stable_period_length.is_none() && cluster.may_have_slow_period {
+        generated.add_slow_period(system, cluster, seed);
+    }
     generated.limit_stopped_nodes(chaos, cluster);
     generated.list_named_kinds(cluster);
     generated
@@ -264,6 +274,31 @@ impl RandomFaults {
             self.options.push(("faults hold still".to_owned(), stable_period.to_string()));
             self.stable_period_length = Some(length);
         }
+    }
+
+    /// In some runs, inserts a stable period with constant slowness. In half of them it lasts until the calm phase, which then
+    /// begins with the timeouts that have grown.
+    fn add_slow_period(
+        &mut self,
+        system: &dyn ConfiguredSystem,
+        cluster: &ClusterInfo<'_>,
+        seed: u64,
+    ) {
+        let mut rng = SeededRng::new(seed, RandomSource::Chaos(u8::MAX - 6));
+        let Some(slow) = SlowPeriod::random(system, cluster, &mut rng) else { return };
+        let Some(period) = StablePeriod::random_time(cluster.chaos_length, slow.length, &mut rng)
+        else {
+            return;
+        };
+        period.apply_to(&mut self.faults);
+        for mut fault in slow.faults {
+            fault.at.0 = fault.at.0 + period.begins_at;
+            self.faults.push(fault);
+        }
+        self.faults.sort_by_key(|fault| fault.at);
+        self.options
+            .push(("constant slowness".to_owned(), format!("{period}: {}", slow.description)));
+        self.stable_period_length = Some(slow.length);
     }
 
     /// Removes faults that would stop more nodes at once than the system tolerates. If the scenario allows such faults,

@@ -59,6 +59,8 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) expendable_nodes: NodeSet,
     /// The length of the period without changes that some seeds have. `None` if no seed has one.
     pub(super) stable_period_length: Option<Span>,
+    /// True if some seeds may get such a period with constant slowness.
+    pub(super) may_have_slow_period: bool,
     /// The number of changes of members to choose.
     pub(super) random_changes: u8,
 }
@@ -84,9 +86,11 @@ impl<'s> ClusterInfo<'s> {
         let round_trip = scenario.network.delay.mean.0.times(2) + scenario.disks.sync.mean.0;
         let members = if system.has_membership() { scenario.members() } else { Members::default() };
         // Changes and the faults in the scenario file keep their times, so no period can be inserted.
-        let has_periods = chaos.settings == ChaosSettings::Drawn
-            && scenario.fault_count() == 0
-            && members.random == 0;
+        let can_insert = scenario.fault_count() == 0 && members.random == 0;
+        let has_periods = can_insert && chaos.settings == ChaosSettings::Drawn;
+        // A user's test has no drawn settings, and promises service under slowness only if it asks for these periods.
+        let may_have_slow_period = chaos.limits == ChaosLimits::Tolerated
+            && (has_periods || can_insert && system.service().is_none());
         let kinds = system.node_kinds();
         let classes = system.listed_classes();
         let (service_faults, mut default_kinds) = split_classes(system.service_faults());
@@ -164,6 +168,7 @@ impl<'s> ClusterInfo<'s> {
             tolerance,
             expendable_nodes,
             stable_period_length: has_periods.then(|| system.calm_bound().times(2)),
+            may_have_slow_period,
             random_changes: members.random,
         }
     }

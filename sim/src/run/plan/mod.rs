@@ -10,10 +10,12 @@
 //! | `episodes` | a few faults that belong together, and changes of members with the faults that aim at them |
 //! | `commands` | the times of the commands that users bring for real programs |
 //! | `failover` | the trial that measures the time which real servers need for an election |
+//! | `repetitions` | the later occurrences of listed faults that repeat |
 //! | `hung_disks` | disks that fail just before the calm phase |
 //! | `stopped_nodes`, `damage_budget` | limit faults and damage to those that the system claims to survive |
 //! | `spared_clients` | keeps the faults of most seeds from stopping client programs |
 //! | `stable_period` | inserts a period without changes, in which liveness can be judged |
+//! | `slow_period` | the constant slowness of some of these periods |
 //!
 //! Random faults have the same form as faults in a scenario file, so [`Plan::explicit`] can write the plan as a
 //! scenario that gives the same run.
@@ -30,6 +32,8 @@ pub(crate) mod failover;
 mod fault_generator;
 mod hung_disks;
 mod kind_options;
+mod repetitions;
+mod slow_period;
 mod spared_clients;
 mod stable_period;
 mod stopped_nodes;
@@ -99,6 +103,8 @@ pub(crate) struct PlannedFault {
     pub(crate) fault: Arc<Fault>,
     /// The fault's index in the scenario file. `None` if the fault was chosen at random.
     pub(crate) file_index: Option<usize>,
+    /// True if the scenario's author has written this fault, or one of which it is a repetition.
+    pub(crate) is_listed: bool,
     /// Identifies the fault in traces, as a target of other faults, and as a source of random numbers. A file can set
     /// it (`dice`), so that the fault has the same effects after others were removed from the file.
     pub(crate) id: u32,
@@ -135,7 +141,7 @@ impl Plan {
         let generated = scenario.chaos.as_ref().or(only_changes.as_ref()).map(|chaos| {
             let mut cluster = ClusterInfo::new(system, chaos, counts, tolerance, &budget);
             cluster.failover_time = failover_time;
-            chaos::random_faults(chaos, &cluster, seed)
+            chaos::random_faults(system, chaos, &cluster, seed)
         });
         let mut generated = generated.unwrap_or_default();
         let random_changes = std::mem::take(&mut generated.changes);
@@ -177,7 +183,13 @@ impl Plan {
         for (change, id) in changes.into_iter().zip(ids) {
             let id = change.dice.unwrap_or_else(|| to_u32(id));
             let fault = Arc::new(Fault { at: change.at, ..Fault::default() });
-            self.faults.push(PlannedFault { fault, file_index: None, id, change: Some(change) });
+            self.faults.push(PlannedFault {
+                fault,
+                file_index: None,
+                is_listed: false,
+                id,
+                change: Some(change),
+            });
         }
     }
 
@@ -204,7 +216,24 @@ impl Plan {
         for (mut fault, id) in random_faults.into_iter().zip(to_u32(scenario.fault_count())..) {
             let is_damage = fault.chaos_kind().is_some_and(damages_records);
             fault.limits = if is_damage { limits } else { None };
-            faults.push(PlannedFault { fault: fault.into(), file_index: None, id, change: None });
+            faults.push(PlannedFault {
+                fault: fault.into(),
+                file_index: None,
+                is_listed: false,
+                id,
+                change: None,
+            });
+        }
+        let next_id = to_u32(faults.len() - scenario.faults.len() + scenario.fault_count());
+        for (fault, id) in repetitions::later_occurrences(scenario, seed).into_iter().zip(next_id..)
+        {
+            faults.push(PlannedFault {
+                fault: fault.into(),
+                file_index: None,
+                is_listed: true,
+                id,
+                change: None,
+            });
         }
         untolerated_kinds.extend(&scenario.beyond);
         untolerated_kinds.sort_unstable();
@@ -298,6 +327,7 @@ impl Plan {
             beyond: self.untolerated_kinds.clone(),
             ..scenario.clone()
         };
+        explicit.clear_repetitions();
         explicit.edit_members(|members| {
             members.changes = changes.collect();
             members.random = 0;
@@ -311,7 +341,13 @@ impl PlannedFault {
     pub(crate) fn by_calm_phase(at: TrueTime) -> Self {
         let at = Duration(at.since(TrueTime::ZERO));
         let fault = Fault { at, partition: Some(Partition::default()), ..Fault::default() };
-        Self { fault: Arc::new(fault), file_index: None, id: CALM_FAULT, change: None }
+        Self {
+            fault: Arc::new(fault),
+            file_index: None,
+            is_listed: false,
+            id: CALM_FAULT,
+            change: None,
+        }
     }
 
     /// Returns the kind of fault, as reports name it.
@@ -328,7 +364,13 @@ impl PlannedFault {
     fn from_file(index: usize, fault: Fault) -> Self {
         let file_index = fault.dice.is_none().then_some(index);
         let id = fault.dice.unwrap_or_else(|| to_u32(index));
-        Self { file_index, id, fault: Arc::new(fault), change: None }
+        Self {
+            file_index,
+            is_listed: file_index.is_some(),
+            id,
+            fault: Arc::new(fault),
+            change: None,
+        }
     }
 
     fn begins_before(&self, calm_at: TrueTime) -> bool {

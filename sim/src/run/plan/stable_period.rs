@@ -14,7 +14,7 @@ use std::fmt;
 /// A period in which no fault begins or ends.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct StablePeriod {
-    begins_at: Span,
+    pub(super) begins_at: Span,
     length: Span,
 }
 
@@ -35,6 +35,17 @@ impl StablePeriod {
         }
         let middle = fault.at.0 + fault.lasts?.0.mul_div_floor(1, 2);
         Some(Self { begins_at: middle.min(chaos_length), length })
+    }
+
+    /// In some seeds, chooses a period that begins at a random time, or after all other faults.
+    pub(super) fn random_time(
+        chaos_length: Span,
+        length: Span,
+        rng: &mut SeededRng,
+    ) -> Option<Self> {
+        let has_period = rng.chance(share_of_runs(chaos_length, length));
+        let begins_at = rng.between(Span::ZERO, chaos_length.times(2)).min(chaos_length);
+        has_period.then_some(Self { begins_at, length })
     }
 
     /// Changes the times of faults so that none begins or ends in the period. Later faults are delayed by its length.

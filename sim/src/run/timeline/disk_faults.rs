@@ -89,6 +89,11 @@ impl<M: Machine> Timeline<'_, M> {
         self.disk_faults.retain(|disk_fault| !disk_fault.disks.is_empty());
     }
 
+    /// Makes all slow disks fast again.
+    pub(crate) fn end_slow_disks(&mut self) {
+        self.disk_faults.retain(|disk_fault| !matches!(disk_fault.effect, DiskEffect::Slow(_)));
+    }
+
     /// Returns the result of a disk operation. The first fault with an effect decides, but every fault uses its random
     /// generator, so that faults do not change each other's random numbers.
     pub(super) fn apply_disk_faults(
@@ -169,7 +174,7 @@ impl<M: Machine> Timeline<'_, M> {
         if let DiskDelay::For(extra) = delay
             && extra > Span::ZERO
         {
-            self.observers.service.begin_stable_period(self.now.after(extra));
+            self.observers.service.on_delay(self.now.after(extra));
             cluster.disks_late_until = cluster.disks_late_until.max(self.now.after(extra));
         }
         delay

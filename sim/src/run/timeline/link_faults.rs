@@ -205,8 +205,8 @@ impl LinkFault {
         self.filter.ends.nodes.contains(node).then_some(rests)
     }
 
-    /// Returns the time that a disk operation of this node takes under the fault.
-    pub(super) fn disk_time(&self, node: NodeId, normal_time: Span, now: TrueTime) -> Span {
+    /// Returns the time that a disk operation or a computation of this node takes under the fault.
+    pub(super) fn work_time(&self, node: NodeId, normal_time: Span, now: TrueTime) -> Span {
         match self.effect {
             LinkEffect::Slow(times, until) if self.filter.ends.nodes.contains(node) => {
                 slowed_down(normal_time, times, until.since(now))

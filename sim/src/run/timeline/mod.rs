@@ -26,7 +26,7 @@ use crate::cluster::{
     TraceMark, grow_to,
 };
 use crate::run::observers::Observers;
-use crate::scenario::{Disks, Network, Ratio};
+use crate::scenario::{Disks, Network, Ratio, Scenario};
 use alarms::{Alarm, AlarmAction};
 use interregnum_core::{Machine, NodeId, ProcessId, Span, ThreadRests, Window};
 use std::collections::VecDeque;
@@ -47,6 +47,8 @@ pub(crate) struct Timeline<'r, M: Machine> {
     queue: Queue,
     pub(crate) observers: Observers<'r, M>,
     message_delay: DelayDistribution,
+    /// The delay of each link between nodes, by its two ends. Empty if all links have `message_delay`.
+    link_delays: Vec<Vec<DelayDistribution>>,
     loss: Ratio,
     duplication: Ratio,
     sync_duration: DelayDistribution,
@@ -64,6 +66,8 @@ pub(crate) struct Timeline<'r, M: Machine> {
     timer_alarms: Vec<Vec<Alarm>>,
     /// Returns the class of a message. Faults can be limited to one class.
     pub(crate) class_of: fn(&M::Message) -> &'static str,
+    /// Returns true if a timer stands for a computation.
+    pub(crate) is_work: fn(&M::Timer) -> bool,
     /// Returns the seam that a process is at when this event happens.
     pub(crate) seam_of: fn(&Event<'_, M>) -> Option<&'static str>,
     pub(crate) ordered_links: Option<OrderedLinks>,
@@ -90,6 +94,7 @@ impl<'r, M: Machine> Timeline<'r, M> {
             queue: Queue::new(),
             observers,
             message_delay: DelayDistribution::new(&network.delay),
+            link_delays: Vec::new(),
             loss: network.loss,
             duplication: network.duplicate,
             sync_duration: DelayDistribution::new(&disks.sync),
@@ -101,12 +106,34 @@ impl<'r, M: Machine> Timeline<'r, M> {
             disk_rngs: vec![None; cluster.node_count()],
             timer_alarms: vec![Vec::new(); process_count],
             class_of: |_| "",
+            is_work: |_| false,
             seam_of: |_| None,
             client_alarms: vec![Alarm::default(); client_count as usize],
             ordered_links: None,
             has_local_calls: false,
             rerun: None,
         }
+    }
+
+    /// Gives the links between these nodes the delays of the scenario's table, if it has one.
+    pub(crate) fn follow_delay_table(&mut self, scenario: &Scenario, node_count: u8) {
+        let Some(table) = scenario.delay_table() else { return };
+        self.message_delay = DelayDistribution::new(&table.usual);
+        for from in 0..node_count {
+            let delay_to = |to| DelayDistribution::new(&table.delay(&scenario.cluster, from, to));
+            self.link_delays.push((0..node_count).map(delay_to).collect());
+        }
+    }
+
+    #[inline(always)]
+    fn link_delay(&self, from: Endpoint, to: Endpoint) -> &DelayDistribution {
+        if !self.link_delays.is_empty()
+            && let (Some(from), Some(to)) = (from.node, to.node)
+            && from != to
+        {
+            return &self.link_delays[from.index()][to.index()];
+        }
+        &self.message_delay
     }
 
     pub(crate) const fn time(&self) -> TrueTime {
@@ -192,6 +219,13 @@ impl<'r, M: Machine> Timeline<'r, M> {
         rng.get_or_insert_with(|| new_rng(self.seed, RandomSource::Link(from, to)))
     }
 
+    /// Returns the time that a disk operation or a computation of this node takes under all current faults.
+    fn work_time(&self, node: NodeId, normal_time: Span) -> Span {
+        let times =
+            self.link_faults.iter().map(|fault| fault.work_time(node, normal_time, self.now));
+        times.max().unwrap_or(normal_time)
+    }
+
     /// Returns the delays or the loss of a message under all current faults. `outcome` is the result without faults.
     #[cold]
     fn apply_link_faults(
@@ -226,7 +260,7 @@ impl<'r, M: Machine> Timeline<'r, M> {
             && let SendOutcome::Arrives { after, .. } = outcome
             && after > usual
         {
-            self.observers.service.begin_stable_period(self.now.after(after - usual));
+            self.observers.service.on_delay(self.now.after(after - usual));
         }
         outcome
     }
@@ -346,7 +380,7 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
         // first one decides about loss (high half) and duplication (low half). The second one gives the delay. The
         // delay of the duplicate comes from both.
         let [chance_bits, delay_bits] = self.link_rng(from.number, to.number).two_words();
-        let after = self.message_delay.sample(delay_bits);
+        let after = self.link_delay(from, to).sample(delay_bits);
         let is_lost = is_within(chance_bits >> 32, self.loss);
         let is_duplicated = is_within(chance_bits & 0xffff_ffff, self.duplication);
         if !is_lost && !is_duplicated && self.link_faults.is_empty() && self.ordered_links.is_none()
@@ -395,12 +429,15 @@ impl<M: Machine> Driver<M> for Timeline<'_, M> {
         let create = || new_rng(self.seed, RandomSource::Disk(node));
         let rng = self.disk_rngs[node.index()].get_or_insert_with(create);
         let normal_time = self.sync_duration.sample(rng.word());
-        if self.link_faults.is_empty() {
-            return normal_time;
+        if self.link_faults.is_empty() { normal_time } else { self.work_time(node, normal_time) }
+    }
+
+    #[inline]
+    fn slow_down(&self, node: NodeId, timer: &M::Timer, window: Window) -> Window {
+        if self.link_faults.is_empty() || !(self.is_work)(timer) {
+            return window;
         }
-        let times_under_faults =
-            self.link_faults.iter().map(|fault| fault.disk_time(node, normal_time, self.now));
-        times_under_faults.max().unwrap_or(normal_time)
+        Window { min: self.work_time(node, window.min), max: self.work_time(node, window.max) }
     }
 
     #[inline]

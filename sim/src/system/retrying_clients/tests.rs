@@ -112,6 +112,7 @@ impl SingleClient {
         self.is_served = self.workload.handle(self.now, step);
         for action in self.workload.actions.drain(..) {
             match action {
+                ClientAction::WaitsLonger { .. } => {}
                 ClientAction::Wake { after, .. } => self.alarm = self.now.after(after),
                 ClientAction::Call { id, to, call: request, .. } => {
                     assert_eq!(to.part, NodePart(1));

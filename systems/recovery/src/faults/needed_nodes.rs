@@ -20,6 +20,7 @@ use interregnum_paxos::stack;
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
 use interregnum_sim::system::Chunk;
+use std::fmt;
 
 /// The highest number of nodes that stay away after the faults.
 const MAX_AWAY: u64 = 3;
@@ -85,25 +86,107 @@ pub(crate) fn serving_nodes(
     view: View<'_, Process>,
 ) -> SufficientSets {
     let needs = Needs::new(settings, scenario, view);
-    let runs = |node: &NodeId| {
-        let mut processes = view.processes().filter(|process| process.node == *node);
-        view.is_up(ProcessId::main(*node)) && processes.all(|process| !view.is_stopped(process))
+    let sets = connected_sets(needs.usable, view).into_iter();
+    sets.map(|members| needs.exactly(members)).max_by_key(|set| set.at_least).unwrap_or(NO_SET)
+}
+
+/// Nodes for which the job waits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Shortage {
+    pub(crate) nodes: NodeSet,
+    pub(crate) cause: Cause,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Cause {
+    Keepers { needed: u32 },
+    Policy,
+    Checkpoint(Rank),
+    TooFewNodes { needed: u32 },
+}
+
+impl fmt::Display for Cause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Keepers { needed } => {
+                write!(f, "the log needs {needed} of the nodes in `settings.keepers`")
+            }
+            Self::Policy => f.write_str("`on_loss` is `wait`"),
+            Self::Checkpoint(rank) => write!(f, "only they have the checkpoint of rank {}", rank.0),
+            Self::TooFewNodes { needed } => {
+                write!(f, "the job needs {needed} nodes, and no spare is left")
+            }
+        }
+    }
+}
+
+/// Returns the reason why the job cannot go on with the largest set of nodes that run and reach each other, if one is known.
+pub(crate) fn find_shortage(
+    settings: &RecoverySettings,
+    scenario: &Scenario,
+    view: View<'_, Process>,
+) -> Option<Shortage> {
+    let all = NodeSet::first(scenario.cluster.nodes);
+    let sets = connected_sets(all, view);
+    let members = sets.iter().copied().max_by_key(|members| members.len()).unwrap_or_default();
+    if members == all {
+        return None;
+    }
+    let needs = Needs::new(settings, scenario, view);
+    if sets.iter().any(|members| needs.are_met_by(members.intersection(needs.usable))) {
+        return None;
+    }
+    let away = all.difference(members);
+    let keepers = NodeSet::first(settings.keeper_count(scenario));
+    let needed = keepers.len() / 2 + 1;
+    if keepers.intersection(members).len() < needed {
+        return Some(Shortage {
+            nodes: keepers.intersection(away),
+            cause: Cause::Keepers { needed },
+        });
+    }
+    for nodes in needs.ranks.iter().flatten() {
+        let working_away = away.intersection(nodes.iter().copied().collect());
+        if needs.waits_for_all && !working_away.is_empty() {
+            return Some(Shortage { nodes: working_away, cause: Cause::Policy });
+        }
+        if let Some(rank) = needs.rank_without_checkpoint(members, nodes) {
+            let nodes = holders(nodes, rank).intersection(away);
+            return Some(Shortage { nodes, cause: Cause::Checkpoint(rank) });
+        }
+    }
+    let needed = needs.fewest_nodes;
+    (members.len() < needed)
+        .then_some(Shortage { nodes: away, cause: Cause::TooFewNodes { needed } })
+}
+
+/// Returns sets of running nodes in which all reach each other. Each running node is the first member of one of them.
+fn connected_sets(among: NodeSet, view: View<'_, Process>) -> Vec<NodeSet> {
+    let mut running: NodeSet =
+        among.iter().filter(|node| view.is_up(ProcessId::main(*node))).collect();
+    for process in view.processes().filter(|process| view.is_stopped(*process)) {
+        running.remove(process.node);
+    }
+    let reached_by = |one: NodeId| -> NodeSet {
+        let is_reached = |other: &NodeId| {
+            one == *other || view.is_connected(one, *other) && view.is_connected(*other, one)
+        };
+        running.iter().filter(is_reached).collect()
     };
-    let running: Vec<_> = needs.usable.iter().filter(runs).collect();
-    let are_connected = |one: NodeId, other: NodeId| {
-        one == other || view.is_connected(one, other) && view.is_connected(other, one)
-    };
-    let connected_to = |centre: &NodeId| {
-        let mut members: NodeSet = [*centre].into_iter().collect();
-        for node in &running {
-            if members.iter().all(|member| are_connected(member, *node)) {
+    let links: Vec<_> = running.iter().map(|node| (node, reached_by(node))).collect();
+    let mut sets = Vec::new();
+    for centre in running.iter() {
+        let mut members: NodeSet = [centre].into_iter().collect();
+        for (node, reached) in &links {
+            if members.is_subset(*reached) {
                 members.insert(*node);
             }
         }
-        members
-    };
-    let sets = running.iter().map(connected_to);
-    sets.map(|members| needs.exactly(members)).max_by_key(|set| set.at_least).unwrap_or(NO_SET)
+        if !sets.contains(&members) {
+            sets.push(members);
+        }
+    }
+    sets
 }
 
 const NO_SET: SufficientSets = SufficientSets { among: NodeSet::EMPTY, at_least: 0, hub: false };
@@ -178,7 +261,9 @@ impl Needs {
                     let [.., ran, current] = epochs;
                     let working: NodeSet = ran.iter().chain(current).copied().collect();
                     (!self.waits_for_all || working.is_subset(members))
-                        && epochs.iter().all(|nodes| self.have_checkpoints(members, nodes))
+                        && epochs
+                            .iter()
+                            .all(|nodes| self.rank_without_checkpoint(members, nodes).is_none())
                 }
                 // Each checkpoint has two copies, on any two nodes. So the job can go on without one node if the others
                 // have lost none.
@@ -191,13 +276,13 @@ impl Needs {
             }
     }
 
-    /// Returns true if `members` can restore a state that was saved when the ranks were on `nodes`. Each rank's
+    /// Returns a rank that keeps `members` from restoring a state that was saved when the ranks were on `nodes`. Each rank's
     /// checkpoint was saved on two nodes. One of the two must have it, or both must report that it is lost.
-    fn have_checkpoints(&self, members: NodeSet, nodes: &[NodeId]) -> bool {
-        Rank::all(nodes.len()).all(|rank| {
-            let holders = holders(nodes, rank);
+    fn rank_without_checkpoint(&self, members: NodeSet, nodes: &[NodeId]) -> Option<Rank> {
+        Rank::all(nodes.len()).find(|rank| {
+            let holders = holders(nodes, *rank);
             let remaining = holders.intersection(members);
-            remaining == holders || !remaining.difference(self.damaged).is_empty()
+            remaining != holders && remaining.difference(self.damaged).is_empty()
         })
     }
 

@@ -1,10 +1,11 @@
 //! V12: a coordinator answers every call in time, and gives up only if it must.
 //!
 //! A coordinator needs only its timer to give up, so this is judged during the faults too. Its client may have turned to
-//! another node long ago, so nothing else shows that a call was lost.
+//! another node long ago, so nothing else shows that a call was lost. A coordinator that has seen late answers multiplies its
+//! tries, and the bound grows by the same factor.
 
 use crate::properties::V12;
-use interregnum_core::register::{Reply, Timer};
+use interregnum_core::register::{Register, Reply, Rules};
 use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
@@ -17,6 +18,8 @@ struct OpenCall {
     earlier_fire_count: u64,
     /// True if the coordinator must not use up its tries, because a majority of the bricks answers in time.
     must_succeed: bool,
+    /// The highest factor by which the coordinator has multiplied its tries during the call.
+    slowdown: u32,
 }
 
 /// Judges the time of answers.
@@ -64,8 +67,9 @@ impl CallCheck {
     /// Judges the time of an answer, or of a call that is lost because the process or the run has ended.
     fn judge_time(&self, call: OpenCall, judge: &mut Judge) {
         let took = self.now.since(call.due_since);
-        judge.took(&V12, took);
+        judge.took(&V12, took.mul_div_floor(1, call.slowdown.into()));
         let bound = if call.must_succeed { self.healthy_bound } else { self.bound };
+        let bound = bound.times(call.slowdown.into());
         if took > bound {
             let description = format!("a client waits for {took}; the bound is {bound}");
             let failure = Failure::new(&V12, description);
@@ -111,11 +115,7 @@ fn nodes_with_majority<M: Machine>(healed: NodeSet, bricks: u8, view: View<'_, M
     healed.iter().filter(has_majority).collect()
 }
 
-impl<V, M> CheckRule<M> for CallCheck
-where
-    V: OpaqueValue,
-    M: Machine<Reply = Reply<V>, Timer = Timer>,
-{
+impl<V: OpaqueValue, R: Rules> CheckRule<Register<V, R>> for CallCheck {
     const PROPERTIES: &[Property] = &[V12];
     const EVENTS: EventKinds = {
         use EventKind::*;
@@ -126,7 +126,12 @@ where
         vec![(V12, self.bound)]
     }
 
-    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
+    fn observe(
+        &mut self,
+        event: &Event<'_, Register<V, R>>,
+        view: View<'_, Register<V, R>>,
+        judge: &mut Judge,
+    ) {
         self.now = view.now();
         match *event {
             Event::Called { process, id, .. } => {
@@ -135,10 +140,18 @@ where
                     due_since: self.now,
                     earlier_fire_count: self.fire_count(process),
                     must_succeed: self.must_succeed(process),
+                    slowdown: 1,
                 };
                 self.open_calls.insert(id, call);
             }
-            Event::Fired { process, .. } => *self.fire_counts.entry(process).or_default() += 1,
+            Event::Fired { process, .. } => {
+                *self.fire_counts.entry(process).or_default() += 1;
+                let slowdown = view.machine(process).map_or(1, Register::slowdown);
+                let calls = self.open_calls.iter_mut().map(|(_, call)| call);
+                for call in calls.filter(|call| call.process == process) {
+                    call.slowdown = call.slowdown.max(slowdown);
+                }
+            }
             Event::Replied { id, reply, .. } => {
                 if let Some(call) = self.open_calls.remove(&id) {
                     self.on_replied(call, matches!(reply, Reply::Aborted), judge);
@@ -162,7 +175,7 @@ where
         }
     }
 
-    fn finish(&mut self, view: View<'_, M>, judge: &mut Judge) {
+    fn finish(&mut self, view: View<'_, Register<V, R>>, judge: &mut Judge) {
         self.now = view.now();
         let calls =
             self.open_calls.values().filter(|call| !self.paused.contains_key(&call.process));

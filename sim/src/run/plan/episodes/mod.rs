@@ -231,6 +231,7 @@ mod tests {
             tolerance: Tolerance::of(ChaosKind::ALL),
             expendable_nodes: NodeSet::EMPTY,
             stable_period_length: None,
+            may_have_slow_period: false,
             random_changes: 0,
         }
     }

@@ -65,6 +65,8 @@ impl CheckRule<Process> for ProgressCheck {
             Event::Calm { core } => {
                 self.calm_since = Some(now);
                 self.is_settled = core.is_empty();
+                self.bound = self.bound + view.calm_allowance();
+                self.task_bound = self.task_bound.map(|bound| bound + view.calm_allowance());
             }
             Event::Answered {
                 reply: Layers::Upper(Reply::Digest(JobResult { task, .. })), ..

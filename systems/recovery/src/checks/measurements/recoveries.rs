@@ -237,6 +237,6 @@ fn push_bounded<T>(list: &mut VecDeque<T>, max_len: usize, item: T) -> bool {
 }
 
 /// Formats a time, rounded down to milliseconds.
-fn to_millis(time: Span) -> String {
+pub(super) fn to_millis(time: Span) -> String {
     Span::millis(time.as_nanos() / 1_000_000).to_string()
 }

@@ -65,6 +65,7 @@ pub(crate) const COUNTERS: &[&str] = &[
     "accused",
     "until_accused_us",
     "unnoticed",
+    super::roles::SEPARATE_LEADERS,
 ];
 
 impl RecoveryCounts {

@@ -1,0 +1,44 @@
+//! Adapts the timeouts of a processor to slow disks.
+//!
+//! Within one instance or query, the timeout doubles with each retry, up to a limit. If a disk answers a request after its
+//! timeout, the disks are slow and not gone. Later instances and queries then begin with twice that timeout, without a limit.
+//! It is halved again after every four ballots that end without a late answer.
+
+use super::{Config, DiskPaxos, Rules, Settings};
+use crate::recent_peak::RecentPeak;
+use crate::{OpaqueValue, Span, Window};
+
+/// The timeout that slow disks have recently needed, in nanoseconds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Timeouts(RecentPeak<2>);
+
+impl Timeouts {
+    /// Returns the time that a disk has to answer after this number of retries.
+    pub(super) fn for_answer(&self, settings: &Settings, retry_count: u8) -> Span {
+        settings.answer_timeout(retry_count).max(Span::nanos(self.0.get()))
+    }
+
+    /// Returns the wait after a higher ballot. A ballot takes about as long as a timeout, and each processor needs room for one.
+    pub(super) fn backoff(&self, settings: &Settings) -> Window {
+        let room = Span::nanos(self.0.get()).times(settings.processors.into());
+        Window { max: settings.backoff.max.max(room), ..settings.backoff }
+    }
+
+    pub(super) fn on_late_answer(&mut self, timeout: Span) {
+        self.0.add(timeout.times(2).as_nanos());
+    }
+
+    pub(super) fn on_ballot_end(&mut self) {
+        self.0.add(self.0.get() / 2);
+    }
+}
+
+impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
+    /// Returns the longest time that this processor loses, once the disks are fast again, until its timeouts have shrunk.
+    #[must_use]
+    pub fn extra_wait(&self, config: &Config<R>) -> Span {
+        let settings = config.settings();
+        // Up to four waits have the present length, four have half of it, and so on.
+        (self.timeouts.backoff(settings).max - settings.backoff.max).times(8)
+    }
+}

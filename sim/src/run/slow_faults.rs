@@ -1,0 +1,108 @@
+//! The present faults that only make the cluster slower, and the waits under them that cannot be judged.
+
+use crate::check::Remark;
+use crate::cluster::clock::TrueTime;
+use crate::run::plan::PlannedFault;
+use crate::scenario::Fault;
+use crate::system::{SlowService, Slowness};
+use interregnum_core::Span;
+
+/// A wait of this length under slowness is no pass, unless the system serves later under slowness. A system with a longer limit
+/// for normal delays gets up to three times as long.
+const LONG_WAIT: Span = Span::secs(10);
+
+/// A function that returns the service that a system promises while these faults last.
+pub(crate) type ServiceUnder<'r> = Box<dyn Fn(&[&Fault]) -> Option<SlowService> + Send + 'r>;
+
+#[derive(Default)]
+pub(crate) struct SlowFaults {
+    present: Vec<PlannedFault>,
+    /// The promise under the present faults. The outer `None` means that it was not yet computed.
+    promise: Option<Option<SlowService>>,
+    /// The longest wait that was neither a failure nor harmless, and the promise of its time.
+    doubtful_wait: Option<(Span, SlowService)>,
+    /// The time since the last service in which clients have waited under listed slowness, and the last call in that time.
+    waited: Span,
+    last_call: Option<TrueTime>,
+}
+
+impl SlowFaults {
+    /// Adds a fault that begins, if it is constant slowness.
+    pub(crate) fn on_begin(&mut self, planned: &PlannedFault) {
+        if Slowness::is_caused_by(&planned.fault) {
+            self.present.push(planned.clone());
+            self.promise = None;
+        }
+    }
+
+    /// Removes the fault with this id, or all faults.
+    pub(crate) fn on_end(&mut self, id: Option<u32>) {
+        self.present.retain(|planned| id.is_some_and(|id| planned.id != id));
+        self.promise = None;
+    }
+
+    pub(crate) fn contains(&self, id: u32) -> bool {
+        self.present.iter().any(|planned| planned.id == id)
+    }
+
+    pub(crate) const fn is_empty(&self) -> bool {
+        self.present.is_empty()
+    }
+
+    pub(crate) fn promise(&mut self, service_under: &ServiceUnder<'_>) -> Option<SlowService> {
+        *self.promise.get_or_insert_with(|| {
+            service_under(&Vec::from_iter(self.present.iter().map(|planned| &*planned.fault)))
+        })
+    }
+
+    /// Records a call while clients wait. `promise` is `None` if the wait is not judged under slowness at this moment.
+    /// `normal_limit` is the limit without slowness.
+    ///
+    /// Random faults often end before their limit, so only listed ones raise a doubt.
+    pub(crate) fn on_wait(
+        &mut self,
+        now: TrueTime,
+        promise: Option<SlowService>,
+        normal_limit: Span,
+    ) {
+        let promise = promise.filter(|_| self.present.iter().any(|planned| planned.is_listed));
+        let previous_call = std::mem::replace(&mut self.last_call, promise.and(Some(now)));
+        let (Some(promise), Some(previous_call)) = (promise, previous_call) else { return };
+        self.waited = self.waited + now.since(previous_call);
+        let is_long = match promise.obstacle {
+            Some(_) => self.waited > LONG_WAIT.min(promise.within),
+            None => self.waited > normal_limit.clamp(LONG_WAIT, LONG_WAIT.times(3)),
+        };
+        if is_long && self.doubtful_wait.is_none_or(|(longest, _)| self.waited > longest) {
+            // A milder slowness that remains must not take the blame.
+            let earlier = self.doubtful_wait.map(|(_, then)| then);
+            let slowest = earlier.filter(|then| then.within > promise.within).unwrap_or(promise);
+            self.doubtful_wait = Some((self.waited, slowest));
+        }
+    }
+
+    /// Ends the wait. Service under at least the same slowness shows that the system was only slow.
+    #[inline]
+    pub(crate) fn on_service(&mut self) {
+        self.waited = Span::ZERO;
+        self.last_call = None;
+        if let Some(Some(present)) = self.promise {
+            self.doubtful_wait
+                .take_if(|(_, then)| then.obstacle.is_none() && then.within <= present.within);
+        }
+    }
+
+    /// Returns the reason why the run is no pass, if there is one.
+    pub(crate) fn doubt(&self) -> Option<Remark> {
+        let (waited, SlowService { within, obstacle, .. }) = self.doubtful_wait?;
+        let [waited, within] =
+            [waited, within].map(|time| Span::millis(time.as_nanos() / 1_000_000));
+        let reason = match obstacle {
+            Some(obstacle) => format!("because {obstacle}"),
+            None => format!(
+                "but the limit is {within} from the last change; let the slow faults last longer without other faults"
+            ),
+        };
+        Some(Remark::Untested(format!("no client was served in {waited} of slowness, {reason}")))
+    }
+}

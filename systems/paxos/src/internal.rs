@@ -1,0 +1,36 @@
+//! Items for the systems that contain a log. They may change in any release.
+
+use crate::settings::PaxosSettings;
+use interregnum_core::Span;
+use interregnum_sim::scenario::Scenario;
+use interregnum_sim::system::{SlowService, Slowness};
+
+/// The round trips until a slow log has a leader: two to notice the slowness, and eight rounds of up to three each. The
+/// others are for phase 1 and for a snapshot.
+const ELECTION_ROUND_TRIPS: u64 = 30;
+
+/// Extends the promise of a system by the time that its log needs under this slowness.
+///
+/// The log needs an election, and a round trip for each window of old slots. In each round, a node gets a question and two
+/// answers from each other node, whatever the clients do.
+#[must_use]
+pub fn with_slow_log(
+    mut promise: SlowService,
+    (log, scenario): (&PaxosSettings, &Scenario),
+    slowness: &Slowness,
+) -> SlowService {
+    let round_trips = ELECTION_ROUND_TRIPS.saturating_add(log.recovery_windows());
+    promise.within = promise.within + slowness.round_trip().times(round_trips);
+    let other_nodes = u64::from(scenario.cluster.nodes.saturating_sub(1));
+    promise.needs_capacity(slowness, 3 * other_nodes, log.heartbeat_range(scenario).min)
+}
+
+/// Returns the time that a session must last for a node with a slow log, beyond the time between two renewals.
+///
+/// A renewal travels to the leader, to the acceptors and back, and may wait for one sync before its own. The session counts
+/// from the sending, and must last until the next renewal is through.
+#[must_use]
+pub fn time_for_two_renewals(scenario: &Scenario, slowness: &Slowness) -> Span {
+    let slow = slowness.applied_to(scenario);
+    (slow.network.delay.mean.0.times(4) + slow.disks.sync.mean.0.times(2)).times(2)
+}

@@ -1,0 +1,100 @@
+//! Names the rank whose steps take longest, if it stands out. All other ranks wait for it. This check judges nothing.
+
+use super::recoveries::to_millis;
+use crate::process::Process;
+use interregnum_core::recovery::{Notice, PROGRAM, Rank, Timer};
+use interregnum_sim::check::{PropertyCounts, Report, ReportTable};
+use interregnum_sim::prelude::*;
+use litemap::LiteMap;
+
+/// The steps from which on means can be compared. A step varies by half of its time, so the mean of this many varies by 6 %.
+const ENOUGH_STEPS: u64 = 25;
+
+#[derive(Debug, Default)]
+pub(crate) struct SlowestRank {
+    /// The rank that each node has last restored, and the beginning of the step that it computes, if any.
+    programs: LiteMap<NodeId, (Rank, Option<TrueTime>)>,
+    steps: LiteMap<(Rank, NodeId), Steps>,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Steps {
+    count: u64,
+    total: Span,
+    longest: Span,
+}
+
+impl Steps {
+    fn mean(self) -> Span {
+        self.total.mul_div_floor(1, self.count.max(1))
+    }
+}
+
+impl SlowestRank {
+    /// Counts the step of a node. One that is abandoned counts too, because a very slow rank never completes any.
+    fn end_step(&mut self, node: NodeId, now: TrueTime) {
+        let Some((rank, began_at)) = self.programs.get_mut(&node) else { return };
+        let Some(time) = began_at.take().map(|at| now.since(at)) else { return };
+        let steps = self.steps.entry((*rank, node)).or_default();
+        steps.count += 1;
+        steps.total = steps.total + time;
+        steps.longest = steps.longest.max(time);
+    }
+}
+
+impl Check<Process> for SlowestRank {
+    fn interest(&self) -> EventKinds {
+        EventKinds::of(&[EventKind::Noticed, EventKind::Fired, EventKind::Booted])
+    }
+
+    fn observe(&mut self, event: &Event<'_, Process>, view: View<'_, Process>, _: &mut Report) {
+        let Some(ProcessId { node, part: PROGRAM }) = event.process() else { return };
+        let now = view.now();
+        match event {
+            Event::Noticed { notice: Layers::Upper(notice), .. } => match notice {
+                Notice::Restore { work, .. } => {
+                    self.programs.insert(node, (work.rank, Some(now)));
+                }
+                Notice::Total { .. } => {
+                    if let Some((_, began_at)) = self.programs.get_mut(&node) {
+                        began_at.get_or_insert(now);
+                    }
+                }
+                Notice::Idle(_) => self.end_step(node, now),
+                _ => {}
+            },
+            Event::Fired { timer: Layers::Upper(Timer::Work), .. } => self.end_step(node, now),
+            Event::Booted { .. } => self.programs.retain(|other, _| *other != node),
+            _ => {}
+        }
+    }
+
+    fn tallies(&self) -> Vec<PropertyCounts> {
+        Vec::new()
+    }
+
+    fn tables(&self) -> Vec<ReportTable> {
+        let mut ranks = Vec::from_iter(self.steps.iter());
+        ranks.sort_by_key(|(_, steps)| steps.mean());
+        let Some(((rank, node), slowest)) = ranks.pop() else { return Vec::new() };
+        let Some((_, median)) = ranks.get(ranks.len().saturating_sub(1) / 2) else {
+            return Vec::new();
+        };
+        let are_many = slowest.count.min(median.count) >= ENOUGH_STEPS;
+        // A single step may take three times as long as another one.
+        let limit =
+            if are_many { median.mean().mul_div_ceil(5, 4) } else { median.longest.times(3) };
+        if slowest.mean() <= limit {
+            return Vec::new();
+        }
+        let [own, usual] = [slowest, median].map(|steps| to_millis(steps.mean()));
+        vec![ReportTable {
+            title: "Slowest rank".to_owned(),
+            columns: ["Rank", "Node", "Mean step", "Median of the others"]
+                .map(str::to_owned)
+                .into(),
+            rows: vec![vec![rank.0.to_string(), node.to_string(), own, usual]],
+            left_out: 0,
+        }]
+    }
+}
