@@ -13,7 +13,7 @@ use super::roster::{Roster, StableStates};
 use super::training::Shard;
 use crate::starts::StartCounter;
 use crate::{NodeId, NodeSet, StableHash};
-use alloc::collections::BTreeSet;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::fmt::Debug;
 use core::hash::Hash;
@@ -41,11 +41,13 @@ pub fn select_state(
     unreadable_nodes: NodeSet,
     stable: &StableStates,
 ) -> Result<JobState, NodeSet> {
-    let is_found =
-        |rank, state| inventories.values().any(|inventory| inventory.contains(&(rank, state)));
+    let mut found_ranks = BTreeMap::<JobState, BTreeSet<Rank>>::new();
+    for (rank, state) in inventories.values().flatten() {
+        found_ranks.entry(*state).or_default().insert(*rank);
+    }
+    let is_found = |rank, state| found_ranks.get(&state).is_some_and(|ranks| ranks.contains(&rank));
     let is_complete = |state: &JobState| Rank::all(rank_count).all(|rank| is_found(rank, *state));
-    let states = inventories.values().flatten().map(|(_, state)| *state);
-    let newest_complete = states.filter(is_complete).max().unwrap_or(JobState::START);
+    let newest_complete = found_ranks.keys().copied().rfind(is_complete).unwrap_or(JobState::START);
     let may_have_more =
         |node: &NodeId| !inventories.contains_key(node) || unreadable_nodes.contains(*node);
     let newer_states = stable.saved_states().filter(|(state, _)| state.step > newest_complete.step);
