@@ -5,7 +5,7 @@ use serde_json::Value;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
-use std::{fs, thread};
+use std::{env, fs, thread};
 
 #[test]
 #[ignore = "needs cgroup v2"]
@@ -70,7 +70,21 @@ fn a_real_replacement_is_judged() {
 #[test]
 #[ignore = "needs idle cores"]
 fn a_dead_node_loses_its_role_although_no_service_runs_for_a_whole_term() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "1s", "--record"]);
+    judge_expiry_over_restarts(REGENT);
+}
+
+/// That release has fixed timeouts, and expires such a session by a call.
+#[test]
+#[ignore = "needs REGENT_WITH_SILENCES"]
+fn an_earlier_recording_is_judged_once_all_services_are_upgraded() {
+    judge_expiry_over_restarts(
+        &env::var("REGENT_WITH_SILENCES").expect("REGENT_WITH_SILENCES is not set"),
+    );
+}
+
+/// Records a cluster that runs this command, and judges it with the present one.
+fn judge_expiry_over_restarts(binary: &str) {
+    let mut cluster = Cluster::found(Path::new(binary), &["--term", "1s", "--record"]);
     cluster.serve_all(&[]);
     let lead = cluster.spawn(0, &["lead", ROLE, "--", "sleep", "300"], "lead.log");
     cluster.await_text("lead.log", "leads");
@@ -85,6 +99,7 @@ fn a_dead_node_loses_its_role_although_no_service_runs_for_a_whole_term() {
         let logs = cluster.read("b.log") + &cluster.read("c.log");
         logs.contains("the term of node a ended without a renewal").then_some(())
     });
+    cluster.binary = REGENT.into();
     let run = judge(&cluster, &["b", "c"]);
     assert!(exercised(&run, "SI8") > 0, "{run}");
 }

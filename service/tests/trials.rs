@@ -147,3 +147,18 @@ fn two_programs_never_run_at_once() {
     println!("{count} trials, {failovers} changes of the program, never two at once");
     assert!(failovers >= count / 4, "too few faults had an effect");
 }
+
+#[test]
+#[ignore = "takes minutes, so it runs every night"]
+fn a_majority_returns_after_all_nodes_restart_beside_busy_loops() {
+    let mut cluster = Cluster::found_on_disk(Path::new(REGENT), &["--term", "1s"]);
+    cluster.serve_all(&[]);
+    let busy_loop = ["sh", "-c", "while :; do :; done"];
+    let _loops = [0, 1].map(|_| cluster.spawn_program(0, &busy_loop, "busy.log"));
+    for _ in 0..20 {
+        // The log gets slots that the next leader must recover.
+        thread::sleep(Duration::from_millis(1_500));
+        cluster.services = Default::default();
+        cluster.serve_all(&[]);
+    }
+}
