@@ -25,7 +25,7 @@ pub trait DecreeService: Machine {
         let _ = (config, cx);
     }
 
-    /// Returns true if this node's last request was slow, and another node's request made it fail. The candidates must then
+    /// Returns true if this node's last request was slow or one of many, and another node's request made it fail. The candidates must then
     /// ask less often.
     fn is_contended(&self) -> bool {
         false

@@ -11,6 +11,9 @@ use alloc::vec::Vec;
 /// The tries after which a call counts as slow. At the usual speed, it needs at most one.
 const SLOW_CALL_TRIES: u32 = 2;
 
+/// The number of calls in a row that others may outrun before this counts as contention, even if each call was fast.
+const MAX_OUTRUN_CALLS: u8 = 32;
+
 /// A call in progress.
 #[derive(Clone, Debug, PartialEq, Eq, StableHash)]
 pub(super) struct Operation<V> {
@@ -228,7 +231,11 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
                 self.finish_operation(id, reply, cx);
             }
             Phase::Order { .. } | Phase::Write { .. } if is_quorum(answers.received) => {
-                self.is_upper_call_outrun |= id == UPPER_CALL && try_count >= SLOW_CALL_TRIES;
+                if id == UPPER_CALL {
+                    self.outrun_count = self.outrun_count.saturating_add(1);
+                    self.is_upper_call_outrun |=
+                        try_count >= SLOW_CALL_TRIES || self.outrun_count >= MAX_OUTRUN_CALLS;
+                }
                 self.finish_operation(id, Reply::Aborted, cx);
             }
             Phase::Order { .. } | Phase::Write { .. } => {}
@@ -268,6 +275,9 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
     /// Ends an operation and replies to its client. For a layer above, it stores the resulting value instead.
     fn finish_operation(&mut self, id: CallId, reply: Reply<V>, cx: &mut Context<'_, Self>) {
         if id == UPPER_CALL {
+            if !matches!(reply, Reply::Aborted) {
+                self.outrun_count = 0;
+            }
             let call = self.operations.iter().find(|operation| operation.id == id);
             self.upper_value = match (reply, call.map(|operation| operation.call)) {
                 (Reply::Value { value } | Reply::Refused { found: value }, _) => value,

@@ -93,9 +93,12 @@ pub struct Register<V, R> {
     last_round: u32,
     /// The value of the block after the last call of a layer above that was not aborted.
     upper_value: Option<V>,
-    /// True if the last call of a layer above was slow, and another coordinator got in its way.
+    /// True if the last call of a layer above was slow or the last of many, and another coordinator got in its way.
     #[stable_hash(skip)]
     pub(crate) is_upper_call_outrun: bool,
+    /// The number of such calls in a row, slow or not, in whose way another coordinator has got.
+    #[stable_hash(skip)]
+    outrun_count: u8,
     /// The factor for the tries of a call. It only postpones the end of a call, which a search may do anyway.
     #[stable_hash(skip)]
     patience: Patience,
@@ -128,6 +131,7 @@ impl<V: OpaqueValue, R: Rules> Machine for Register<V, R> {
             last_round: 0,
             upper_value: None,
             is_upper_call_outrun: false,
+            outrun_count: 0,
             patience: Patience::new(),
             rules: PhantomData,
         }

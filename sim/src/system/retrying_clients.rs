@@ -29,6 +29,9 @@ use crate::cluster::rng::SeededRng;
 use crate::scenario::Mistake;
 use interregnum_core::{CallId, Machine, MachineData, NodeId, NodePart, ProcessId, Span};
 
+/// The collisions of one request after which an adaptive client that stays with its node waits longer and longer.
+const MAX_QUICK_RETRIES: u64 = 16;
+
 /// The requests that the clients of one system make.
 pub trait Requests {
     /// The type of a call.
@@ -208,6 +211,8 @@ struct ClientState<C> {
     /// True if the client tries this node for the second time because another request was in the way.
     is_second_try: bool,
     timeout: CallTimeout,
+    /// The number of times that other requests were in the way of the present one.
+    collision_count: u64,
 }
 
 impl<R: Requests> RetryingClients<R> {
@@ -226,6 +231,7 @@ impl<R: Requests> RetryingClients<R> {
                 followed_hint: false,
                 is_second_try: false,
                 timeout: CallTimeout::new(settings.timeout),
+                collision_count: 0,
             }
         };
         let clients = (0..settings.clients).map(new_client).collect();
@@ -315,6 +321,7 @@ where
             ReplyMeaning::Done => {
                 state.repeated_call = None;
                 state.first_call_id = None;
+                state.collision_count = 0;
                 self.start_pause(client, context);
             }
             // The client has already turned to another node.
@@ -334,7 +341,13 @@ where
                 state.is_second_try = meaning == ReplyMeaning::Collided && !state.is_second_try;
                 state.awaited_call_id = None;
                 let min_backoff = self.settings.min_backoff();
+                state.collision_count += u64::from(meaning == ReplyMeaning::Collided);
+                let is_staying = client.0 >= self.settings.roaming_count();
                 let max_backoff = match state.timeout.grown() {
+                    // Its node may get no answers, and still abort each slow request of the other nodes.
+                    _ if self.adapts && is_staying && state.collision_count > MAX_QUICK_RETRIES => {
+                        self.settings.timeout.times(state.collision_count - MAX_QUICK_RETRIES)
+                    }
                     // Slow requests collide again, unless the clients spread out over the time that all of them need.
                     Some(timeout) if meaning == ReplyMeaning::Collided => {
                         timeout.mul_div_floor(self.settings.clients.min(8).into(), 2)

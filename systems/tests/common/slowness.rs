@@ -149,3 +149,17 @@ fn a_group_with_all_nodes_does_not_hide_the_racks() {
     let with_site = with(&racks, "cluster.groups.site", json!(Vec::from_iter(0..9)));
     assert_eq!(judged(&with_site, 1).1.verdict, Verdict::Passed);
 }
+
+#[test]
+fn a_coordinator_that_hears_nothing_does_not_starve_a_slow_register() {
+    let deaf =
+        json!({ "at": "0s", "partition": { "from": { "node": 0 }, "to": { "nodes": [1, 2] } } });
+    let fields = json!({
+        "settings": { "bricks": 1, "tries": 7 },
+        "workload": { "blocks": 1, "clients": 2, "staying": 1, "writes": "100%", "pause": "1ms" },
+        "faults": [deaf, with(&slow_disks(400, &json!("all")), "at", json!("0s"))],
+        "duration": "3m",
+    });
+    let (_, judgement) = run("register", fields);
+    assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+}
