@@ -24,6 +24,8 @@ pub(crate) struct SlowFaults {
     /// The time since the last service in which clients have waited under listed slowness, and the last call in that time.
     waited: Span,
     last_call: Option<TrueTime>,
+    /// The longest such time that has ended with service under slowness. A similar wait at the end of the slowness is no doubt.
+    longest_served_wait: Span,
 }
 
 impl SlowFaults {
@@ -71,7 +73,10 @@ impl SlowFaults {
         self.waited = self.waited + now.since(previous_call);
         let is_long = match promise.obstacle {
             Some(_) => self.waited > LONG_WAIT.min(promise.within),
-            None => self.waited > normal_limit.clamp(LONG_WAIT, LONG_WAIT.times(3)),
+            None => {
+                let usual = self.longest_served_wait.times(2);
+                self.waited > normal_limit.clamp(LONG_WAIT, LONG_WAIT.times(3)).max(usual)
+            }
         };
         if is_long && self.doubtful_wait.is_none_or(|(longest, _)| self.waited > longest) {
             // A milder slowness that remains must not take the blame.
@@ -84,8 +89,10 @@ impl SlowFaults {
     /// Ends the wait. Service under at least the same slowness shows that the system was only slow.
     #[inline]
     pub(crate) fn on_service(&mut self) {
-        self.waited = Span::ZERO;
-        self.last_call = None;
+        let waited = std::mem::take(&mut self.waited);
+        if self.last_call.take().is_some() {
+            self.longest_served_wait = self.longest_served_wait.max(waited);
+        }
         if let Some(Some(present)) = self.promise {
             self.doubtful_wait
                 .take_if(|(_, then)| then.obstacle.is_none() && then.within <= present.within);

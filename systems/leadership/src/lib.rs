@@ -401,9 +401,11 @@ fn real_time_checks(
         checks.push(home_moves::HomeMoveCheck::default().into_check());
     }
     // These two checks notice wrong tables and notices at once. The planted bugs of other properties must show that
-    // those notice the consequences.
+    // those notice the consequences. Fixed timing also stands for earlier releases, whose recordings get all checks.
+    let bug =
+        setup.mutant.filter(|bug| !bug.id.ends_with(interregnum_core::internal::FIXED_TIMING));
     let may_judge = |properties: &[Property]| {
-        setup.mutant.is_none_or(|bug| properties.iter().any(|property| property.id == bug.expected))
+        bug.is_none_or(|bug| properties.iter().any(|property| property.id == bug.expected))
     };
     if has_notices && may_judge(NOTICE_PROPERTIES) {
         checks.push(leader_notices::LeaderNoticeCheck::default().into_check());
