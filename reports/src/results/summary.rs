@@ -256,7 +256,7 @@ impl ScenarioSummary {
     }
 
     pub(crate) fn long_outage_ns(&self) -> Option<u64> {
-        self.long_outage_ns.filter(|_| !self.expects_failure())
+        if self.expects_failure() { None } else { self.long_outage_ns }
     }
 
     /// Returns the words that follow the verdict if a run has passed in spite of a long outage.

@@ -432,9 +432,18 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
         let now = view.now();
         let promise = self.promise();
         let is_slow = !self.slow_faults.is_empty();
-        let is_judged_as_slow = is_slow && self.has_constant_faults(view);
-        self.slow_faults.on_wait(now, promise.filter(|_| is_judged_as_slow), self.bound());
-        let (Some(promise), Some(guarantee)) = (promise, &self.guarantee) else { return };
+        // Faults such as loss prevent a failure, but must not turn a dead cluster into a pass.
+        if is_slow
+            && self.is_judging
+            && let Some(promise) = promise
+            && self.can_serve_now(view)
+        {
+            self.slow_faults.on_wait(now, promise, self.bound());
+        } else {
+            self.slow_faults.on_excused_wait();
+        }
+        let Some(promise) = promise else { return };
+        let Some(guarantee) = &self.guarantee else { return };
         // The allowance is fixed early, so that timeouts that grow without end cannot raise their own limit.
         let allowance = *self.allowance.get_or_insert_with(|| (guarantee.allowance)(view));
         let Some(counts) = self.due_property(view, since.after(allowance)) else { return };

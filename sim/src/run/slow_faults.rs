@@ -57,19 +57,13 @@ impl SlowFaults {
         })
     }
 
-    /// Records a call while clients wait. `promise` is `None` if the wait is not judged under slowness at this moment.
-    /// `normal_limit` is the limit without slowness.
-    ///
-    /// Random faults often end before their limit, so only listed ones raise a doubt.
-    pub(crate) fn on_wait(
-        &mut self,
-        now: TrueTime,
-        promise: Option<SlowService>,
-        normal_limit: Span,
-    ) {
-        let promise = promise.filter(|_| self.present.iter().any(|planned| planned.is_listed));
-        let previous_call = std::mem::replace(&mut self.last_call, promise.and(Some(now)));
-        let (Some(promise), Some(previous_call)) = (promise, previous_call) else { return };
+    /// Records a call while clients wait under slowness. `normal_limit` is the limit without slowness.
+    pub(crate) fn on_wait(&mut self, now: TrueTime, promise: SlowService, normal_limit: Span) {
+        // Random faults often end before their limit, so only listed ones raise a doubt.
+        if !self.present.iter().any(|planned| planned.is_listed) {
+            return self.on_excused_wait();
+        }
+        let Some(previous_call) = self.last_call.replace(now) else { return };
         self.waited = self.waited + now.since(previous_call);
         let is_long = match promise.obstacle {
             Some(_) => self.waited > LONG_WAIT.min(promise.within),
@@ -84,6 +78,12 @@ impl SlowFaults {
             let slowest = earlier.filter(|then| then.within > promise.within).unwrap_or(promise);
             self.doubtful_wait = Some((self.waited, slowest));
         }
+    }
+
+    /// Records a call whose wait says nothing about slowness, for example because too few nodes run.
+    #[inline]
+    pub(crate) const fn on_excused_wait(&mut self) {
+        self.last_call = None;
     }
 
     /// Ends the wait. Service under at least the same slowness shows that the system was only slow.

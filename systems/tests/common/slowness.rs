@@ -80,8 +80,14 @@ fn a_dead_cluster_is_no_pass_even_if_the_slowness_ends_before_the_limit() {
     fields["mutant"] = json!("paxos/fixed-timing");
     let brief = with(&slow_links(150), "for", json!("12s"));
     let repeated = json!({ "at": "5s", "for": "3s", "every": "3s", "delay": { "extra": "150ms" } });
-    // Service under a milder slowness proves nothing.
-    for faults in [json!([slow_links(150)]), json!([repeated]), json!([brief, slow_links(1)])] {
+    let loss = json!({ "at": "0s", "loss": { "ratio": "0.1%" } });
+    for faults in [
+        json!([slow_links(150)]),
+        json!([repeated]),
+        // Service under a milder slowness proves nothing.
+        json!([brief, slow_links(1)]),
+        json!([slow_links(500), loss]),
+    ] {
         let (_, judgement) = run("paxos", with(&fields, "faults", faults));
         assert_eq!(judgement.verdict, Verdict::Inconclusive);
         assert!(judgement.reasons[0].contains("let the slow faults last longer"), "{judgement:?}");
@@ -162,4 +168,14 @@ fn a_coordinator_that_hears_nothing_does_not_starve_a_slow_register() {
     });
     let (_, judgement) = run("register", fields);
     assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+}
+
+#[test]
+#[ignore = "takes seconds, so it runs every night"]
+fn eager_candidates_do_not_starve_an_election_on_a_slow_register() {
+    // This seed draws eight clients that check every 10 ms, and links that stay 30 ms slower.
+    let swarm = from_file(include_str!("../../../scenarios/election/swarm-register.json"));
+    let (outcome, judgement) = judged(&swarm, 0x109_f68b_c2be_5d11);
+    assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+    assert!(json!(outcome).to_string().contains("constant slowness"));
 }

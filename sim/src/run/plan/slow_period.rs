@@ -54,7 +54,10 @@ impl SlowPeriod {
             }
         }
         let mut faults = strengths.faults(&random_target(cluster, rng));
-        let promise = promise_under(&faults).filter(|_| !faults.is_empty())?;
+        if faults.is_empty() {
+            return None;
+        }
+        let promise = promise_under(&faults)?;
         let mut description = strengths.describe();
         let mut length = promise.within.mul_div_ceil(3, 2);
         let mut restart = None;
