@@ -29,7 +29,7 @@ use crate::cluster::rng::SeededRng;
 use crate::scenario::Mistake;
 use interregnum_core::{CallId, Machine, MachineData, NodeId, NodePart, ProcessId, Span};
 
-/// The collisions of one request after which an adaptive client that stays with its node waits longer and longer.
+/// The collisions of one request after which an adaptive client waits longer and longer.
 const MAX_QUICK_RETRIES: u64 = 16;
 
 /// The requests that the clients of one system make.
@@ -342,18 +342,18 @@ where
                 state.awaited_call_id = None;
                 let min_backoff = self.settings.min_backoff();
                 state.collision_count += u64::from(meaning == ReplyMeaning::Collided);
-                let is_staying = client.0 >= self.settings.roaming_count();
-                let max_backoff = match state.timeout.grown() {
-                    // Its node may get no answers, and still abort each slow request of the other nodes.
-                    _ if self.adapts && is_staying && state.collision_count > MAX_QUICK_RETRIES => {
-                        self.settings.timeout.times(state.collision_count - MAX_QUICK_RETRIES)
-                    }
-                    // Slow requests collide again, unless the clients spread out over the time that all of them need.
-                    Some(timeout) if meaning == ReplyMeaning::Collided => {
-                        timeout.mul_div_floor(self.settings.clients.min(8).into(), 2)
-                    }
-                    _ => min_backoff.times(2),
-                };
+                let mut max_backoff = min_backoff.times(2);
+                // Slow requests collide again, unless the clients spread out over the time that all of them need.
+                if let Some(timeout) = state.timeout.grown()
+                    && meaning == ReplyMeaning::Collided
+                {
+                    max_backoff = timeout.mul_div_floor(self.settings.clients.min(8).into(), 2);
+                }
+                // The timeout does not grow if each attempt is aborted in time, so the collisions count too.
+                if self.adapts {
+                    let excess_count = state.collision_count.saturating_sub(MAX_QUICK_RETRIES);
+                    max_backoff = max_backoff.max(self.settings.timeout.times(excess_count));
+                }
                 let backoff = context.rng().between(min_backoff, max_backoff.max(min_backoff));
                 state.timeout.wait(client, backoff, context);
             }

@@ -179,3 +179,15 @@ fn eager_candidates_do_not_starve_an_election_on_a_slow_register() {
     assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
     assert!(json!(outcome).to_string().contains("constant slowness"));
 }
+
+#[test]
+#[ignore = "takes seconds, so it runs every night"]
+fn clients_spread_out_although_their_requests_are_aborted_in_time() {
+    let swarm = from_file(include_str!("../../../scenarios/register/swarm.json"));
+    // These seeds draw one block, and disks that stay 130 and 170 ms slower.
+    for seed in [0xa54e_9d14_ed43_75a8, 0x1831_f601_1451_24d4] {
+        let (outcome, judgement) = judged(&swarm, seed);
+        assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+        assert!(json!(outcome).to_string().contains("constant slowness"));
+    }
+}
