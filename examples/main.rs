@@ -16,5 +16,5 @@ fn the_readme_shows_the_current_failure() {
     let output = String::from_utf8(output.stdout).unwrap();
     let readme = include_str!("../README.md");
     let shown = readme.rsplit("```text\n").next().unwrap().split("```").next().unwrap();
-    assert!(shown.contains("Steps") && output.contains(shown), "{output}");
+    assert!(shown.contains("← the planted bug acts") && output.contains(shown), "{output}");
 }

@@ -203,7 +203,9 @@ pub(crate) fn format_rate(count: u64, seconds: u64) -> String {
 
 /// Returns a status line on standard error, for work whose total amount is not known.
 fn status_bar() -> ProgressBar {
+    let style = ProgressStyle::with_template("{spinner} {wide_msg}");
     let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr());
+    bar.set_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()));
     bar.enable_steady_tick(BAR_INTERVAL);
     bar
 }

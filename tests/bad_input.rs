@@ -117,8 +117,7 @@ fn a_replay_takes_its_seed_from_the_option_or_the_file() {
     let replay = |args: &str| run(&folder, &format!("replay --quiet {args}"));
     assert!(replay("seeded.json").1.contains("seed 0x2a"));
     assert!(replay("seeded.json --seed 7").1.contains("seed 0x7"));
-    let error = "error: short.json: the file has no `seed`; name the run with --seed N\n";
-    assert_eq!(replay("short.json"), (Some(2), String::new(), error.to_owned()));
+    assert!(replay("short.json").1.contains("seed 0x1\n"), "the default seed is that of `run`");
 }
 
 /// A scenario named `results.json` is still run.
@@ -238,7 +237,7 @@ fn a_folder_in_place_of_a_result_file_is_reported() {
     replace_by_folder("out/results.json");
     let (exit, text, error) = run(&folder, "run short.json --out out");
     assert_eq!(exit, Some(2));
-    assert!(text.starts_with("✔ passed"), "the results are still printed: {text}");
+    assert!(text.contains("\n✔ passed"), "the results are still printed: {text}");
     assert_eq!(
         error,
         "error: out/results.json: this is a folder, not a file; --out needs a writable folder, and creates it if it \

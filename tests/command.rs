@@ -1,6 +1,6 @@
 //! Tests of the command that transcripts cannot express: files, pipes, signals, environment variables and `--jobs`.
 
-use crate::fixtures::{Folder, interregnum, toy_scenario};
+use crate::fixtures::{Folder, in_one_row, interregnum, toy_scenario};
 use crate::process::{self, Ended, wait_for};
 use crate::support;
 use crate::toy_system;
@@ -172,7 +172,7 @@ fn all_mistakes_in_settings_are_reported_at_once() {
         let (exit, _, message) = interregnum(&["scenario", "check", &path.display().to_string()]);
         assert_eq!(exit, Exit::Usage, "{message}");
         for words in expected {
-            assert!(message.contains(words), "{words}: {message}");
+            assert!(in_one_row(&message).contains(words), "{words}: {message}");
         }
     }
 }
@@ -199,7 +199,7 @@ fn an_inconclusive_run_says_what_to_change() {
         let (exit, message, _) = interregnum(&["run", &path.display().to_string()]);
         assert_eq!(exit as i32, expected, "{message}");
         for words in words {
-            assert!(message.contains(words), "{words}: {message}");
+            assert!(in_one_row(&message).contains(words), "{words}: {message}");
         }
     }
 }

@@ -146,7 +146,8 @@ fn the_four_uses_in_the_readme_work() {
         }
         let output = command.current_dir(&folder).output().unwrap();
         exit_codes.push(output.status.code().unwrap());
-        let shows_bug = String::from_utf8(output.stdout).unwrap().contains("Steps (✘ evidence");
+        let shows_bug =
+            String::from_utf8(output.stdout).unwrap().contains("← the planted bug acts");
         assert_eq!(shows_bug, arguments.starts_with("replay "), "{arguments}");
     }
     // The scenario of a planted bug expects its failure.

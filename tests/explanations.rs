@@ -40,7 +40,7 @@ fn terminal_replay_and_page_explain_the_same_reduced_run() {
 
     let file = reduced["replay"].as_str().unwrap().rsplit(' ').next().unwrap();
     let again = output(&["replay", file, "--steps"], Exit::Passed);
-    assert_eq!(again.split_once("Steps").unwrap().1, steps.split_once("Steps").unwrap().1);
+    assert_eq!(again.split_once("\n\n").unwrap().1, steps.split_once("\n\n").unwrap().1);
 }
 
 #[test]
@@ -49,12 +49,6 @@ fn the_tables_of_a_failure_need_verbose() {
     assert!(!output(&["run", planted], Exit::Passed).contains("Exercised"));
     let text = output(&["run", planted, "--verbose"], Exit::Passed);
     assert!(text.contains("Exercised") && text.contains("Steps"), "{text}");
-}
-
-#[test]
-fn a_run_without_a_failure_has_no_steps() {
-    let args = ["replay", "paxos/ignores-reported-value", "--sound", "--steps"];
-    assert!(output(&args, Exit::Inconclusive).starts_with("No property failed"));
 }
 
 #[test]

@@ -45,19 +45,16 @@ fn a_run_in_which_all_disks_are_lost_is_inconclusive() {
     }
 }
 
-/// All properties can hold while no client is served, so the outage is printed above the tables.
+/// All properties can hold while no client is served, so the story tells the outage.
 #[test]
 fn the_longest_outage_is_printed() {
     let with = |faults: Value| json!({ "system": "register", "faults": faults });
     let down = json!([{ "at": "2s", "for": "3s", "crash": { "target": "majority" } }]);
     let (_folder, [calm, down]) =
         write_scenarios([("calm", with(json!([]))), ("down", with(down))]);
-    let head = |path: &str| {
-        let (_, text, _) = interregnum(&["run", path]);
-        text.split("\n\n").next().unwrap().to_owned()
-    };
-    assert!(head(&calm).ends_with("\n  clients were served without an outage"), "{}", head(&calm));
-    assert!(head(&down).contains("\n  no client was served for "), "{}", head(&down));
+    let [calm, down] = [calm, down].map(|path| interregnum(&["run", &path]).1);
+    assert!(!calm.contains("outage"), "{calm}");
+    assert!(down.contains("clients are served again, after an outage of 3"), "{down}");
 }
 
 #[test]

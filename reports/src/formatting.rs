@@ -52,6 +52,20 @@ pub fn format_time(nanos: u64) -> String {
     }
 }
 
+/// Rounds a number down to three digits.
+pub(crate) const fn three_digits(value: u64) -> u64 {
+    let mut unit = 1;
+    while value / unit >= 1_000 {
+        unit *= 10;
+    }
+    value / unit * unit
+}
+
+/// Formats a length of time with three digits: `2.96s`.
+pub(crate) fn format_length(nanos: u64) -> String {
+    format_time(three_digits(nanos))
+}
+
 /// Formats the time of a step with a fixed number of decimals, so that times line up: `1.5000s`.
 pub(crate) fn format_instant(nanos: u64) -> String {
     format!("{}.{:04}s", nanos / 1_000_000_000, nanos % 1_000_000_000 / 100_000)

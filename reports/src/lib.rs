@@ -2,6 +2,7 @@
 //!
 //! | folder | content; each imports only from those above it |
 //! | --- | --- |
+//! | `story` | the moments of one run, and the words for values, nodes and faults |
 //! | `failure` | reduces, records and explains one failed run |
 //! | `results` | the sums of many runs, as plain data that is stored as JSON |
 //! | `tables` | the tables and sentences that the formats share |
@@ -16,7 +17,10 @@ mod compat;
 pub mod failure;
 mod formats;
 mod formatting;
+#[doc(hidden)]
+pub mod internal;
 mod results;
+mod story;
 mod tables;
 #[cfg(test)]
 mod test_data;

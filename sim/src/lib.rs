@@ -23,6 +23,8 @@ pub mod check;
 pub mod cluster;
 mod compat;
 pub mod explore;
+#[doc(hidden)]
+pub mod internal;
 pub mod prelude;
 pub mod registry;
 pub mod run;

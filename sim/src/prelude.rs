@@ -16,6 +16,7 @@ pub use crate::scenario::Mistake;
 pub use crate::system::{ChangeRequest, Membership};
 pub use crate::system::{ClientContext, ClosedLoop, Workload};
 pub use crate::system::{ClientSettings, ReplyMeaning, Requests, RetryingClients};
+pub use crate::system::{Moments, Storyteller, Wording};
 pub use crate::system::{
     NoOptions, RandomSettings, Setup, SlowService, Slowness, SufficientSets, System, Tolerance,
 };

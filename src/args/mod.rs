@@ -17,6 +17,7 @@ pub(crate) use new::{NewArgs, Template};
 pub(crate) use parser::{parse_args, parser};
 pub(crate) use run::RunArgs;
 pub(crate) use scenario::ScenarioCommand;
+pub(crate) use seeds::{DEFAULT_SEED, default_seed};
 pub(crate) use setting_values::SettingValues;
 pub(crate) use shard::ShardChoice;
 
@@ -278,7 +279,7 @@ pub(crate) struct CompareArgs {
     /// cluster, the network and the faults. From the others only the system, its settings and its clients are used.
     #[arg(required = true, value_name = "FILE|DIR")]
     pub(crate) paths: Vec<PathBuf>,
-    /// Compare values of one setting in a single scenario: settings.checkpoint_every=5,10,20.
+    /// Compare values of any field of a single scenario: settings.checkpoint_every=5,10,20 or cluster.nodes=3,5.
     #[arg(long, value_name = "FIELD=VALUE,...")]
     pub(crate) over: Option<SettingValues>,
     /// A number of seeds, or a range without its end. Each seed gives another list of faults.
@@ -336,7 +337,8 @@ pub(crate) struct ReplayArgs {
     /// The scenario file, or the id of a planted bug.
     #[arg(value_name = "FILE")]
     pub(crate) path: PathBuf,
-    /// The seed: decimal, 0x and hex digits, or a commit hash of 40 hex digits. Default: the seed in the file.
+    /// The seed: decimal, 0x and hex digits, or a commit hash of 40 hex digits. Default: the seed in the file, else
+    /// the environment variable INTERREGNUM_SEED, else 1.
     #[arg(long, value_parser = parse_seed, value_name = "N")]
     pub(crate) seed: Option<u64>,
     /// The fingerprint of the original run. If the replay has another one, it ends with an error.
@@ -357,10 +359,13 @@ pub(crate) struct ReplayArgs {
     /// Print the result without the trace.
     #[arg(long, short)]
     pub(crate) quiet: bool,
-    /// Print only the explanation of the failure: the faults and steps that led to it. An unexpected failure under
-    /// random faults is reduced first, as by `run`.
+    /// Print the story of the run in place of its trace: for a failure, the faults and steps that led to it. An unexpected
+    /// failure under random faults is reduced first, as by `run`.
     #[arg(long, conflicts_with_all = ["format", "quiet", "from", "until", "nodes", "grep", "state"])]
     pub(crate) steps: bool,
+    /// Print the tables of properties and faults, and more steps of a failure.
+    #[arg(long, short)]
+    pub(crate) verbose: bool,
     #[command(flatten)]
     pub(crate) reduction: ReductionArgs,
     /// Print the trace from this virtual time on: 2s, 350ms.

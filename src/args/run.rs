@@ -38,8 +38,8 @@ pub(crate) struct RunArgs {
     pub(crate) reduction: ReductionArgs,
     #[command(flatten)]
     pub(crate) output: OutputArgs,
-    /// List every scenario, and print the tables of properties and faults also for a failure. By default, several
-    /// scenarios are summed up by system, and only those that did not pass are printed.
+    /// Print the whole story, the tables of properties and faults, and more steps of a failure. Of three or more
+    /// scenarios, list each one.
     #[arg(long, short, conflicts_with = "quiet")]
     pub(crate) verbose: bool,
 }

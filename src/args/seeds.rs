@@ -2,6 +2,25 @@
 
 use interregnum_sim::campaign::{Seeds, parse_seed};
 
+/// The environment variable with the default seed.
+const SEED_VARIABLE: &str = "INTERREGNUM_SEED";
+
+/// The seed if neither an option, the file nor the environment gives one.
+pub(crate) const DEFAULT_SEED: u64 = 1;
+
+/// Returns the seed that the environment gives.
+pub(crate) fn default_seed() -> Result<Option<u64>, String> {
+    match std::env::var(SEED_VARIABLE) {
+        Err(std::env::VarError::NotPresent) => Ok(None),
+        Err(error) => Err(format!("{SEED_VARIABLE}: {error}; unset it, or use --seed")),
+        // Some CI systems can only empty a variable, not unset it.
+        Ok(text) if text.is_empty() => Ok(None),
+        Ok(text) => parse_seed(&text).map(Some).map_err(|expected| {
+            format!("{SEED_VARIABLE}={text}: {expected}; unset it, or use --seed")
+        }),
+    }
+}
+
 /// Parses `A..B`, whose end is excluded, or a count `N`, which stands for `0..N`.
 pub(super) fn parse_range(text: &str) -> Result<Seeds, &'static str> {
     let Some((first, end)) = text.split_once("..") else {

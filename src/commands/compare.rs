@@ -9,21 +9,22 @@ use crate::input;
 use crate::io::Io;
 use crate::output::report_folder::{FileEntry, add_files, main_page};
 use crate::signals::{catch_interrupts, is_interrupted};
-use interregnum_reports::compare::{
-    ComparisonResults, ComparisonRow, FailureReport, comparison_files_with, comparison_json_with,
-    comparison_text,
-};
+use interregnum_reports::compare::{ComparisonResults, ComparisonRow, FailureReport};
 use interregnum_reports::doubts::InconclusiveRuns;
+use interregnum_reports::internal::{ComparisonDetails, Distributions};
 use interregnum_reports::shell_quoted;
 use interregnum_reports::terminal::TerminalStyle;
 use interregnum_sim::campaign::Seeds;
 use interregnum_sim::campaign::compare::{
     ComparedSystem, Comparison, Measurements, SettingEvaluation, UnfitSystem,
 };
-use interregnum_sim::registry::LoadedScenario;
+use interregnum_sim::registry::{AnySystem, LoadedScenario, load_scenario};
 use interregnum_sim::run::latency::shortest_outage_in;
+use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::stored_text::needs_whole_object;
-use interregnum_sim::scenario::{ChaosKind, Mistake, Scenario};
+use interregnum_sim::run::verdict::Judgement;
+use interregnum_sim::scenario::{ChaosKind, Mistake, Scenario, join_mistakes};
+use interregnum_sim::system::Measure;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use serde_json::Value;
 use std::path::PathBuf;
@@ -38,10 +39,10 @@ pub(crate) fn compare(program: &Program, args: &CompareArgs, io: &mut Io) -> Com
     if io.handles_signals() {
         catch_interrupts();
     }
-    let (compared, doubts) = run_comparison(program, args, &scenarios)?;
+    let (compared, details) = run_comparison(program, args, &scenarios)?;
     let mut written = Vec::new();
     if let Some(out) = &args.out {
-        match add_files(out, &comparison_files_with(&compared, &doubts), io) {
+        match add_files(out, &details.files(&compared), io) {
             Ok(entries) => {
                 io.print_report_path(&main_page(out, &entries));
                 written = entries;
@@ -51,18 +52,18 @@ pub(crate) fn compare(program: &Program, args: &CompareArgs, io: &mut Io) -> Com
     }
     match args.format {
         Format::Human => {
-            io.print(&comparison_text(io.style(), &compared));
+            io.print(&details.text(io.style(), &compared));
             io.print(&describe_failures(program, args, &compared, &written, io.style()));
         }
-        Format::Json => io.print(&format!("{:#}\n", comparison_json_with(&compared, &doubts))),
+        Format::Json => io.print(&format!("{:#}\n", details.json(&compared))),
     }
     if compared.interrupted {
         io.fail(Exit::INTERRUPTED, "interrupted; the results cover only the seeds that were run");
     }
-    for doubt in &doubts {
+    for doubt in &details.doubts {
         io.print_error(&format!("inconclusive: {doubt}"));
     }
-    Ok(Exit::of_verdict(Some(compared.verdict_with(&doubts))))
+    Ok(Exit::of_verdict(Some(compared.verdict_with(&details.doubts))))
 }
 
 /// A row of the comparison.
@@ -73,6 +74,7 @@ struct NamedScenario {
 
 /// Returns one row for each file, or for each value of `--over`.
 fn named_scenarios(
+    program: &Program,
     args: &CompareArgs,
     scenarios: &[(PathBuf, LoadedScenario)],
 ) -> Result<Vec<NamedScenario>, String> {
@@ -89,43 +91,56 @@ fn named_scenarios(
         return Ok(scenarios.iter().map(to_row).collect());
     };
     let [(_, only)] = scenarios else {
-        return Err(
-            "--over compares the values of one setting in a single scenario file".to_owned()
-        );
+        return Err("--over compares the values of one field in a single scenario file".to_owned());
     };
-    let to_row = |value: &Value| NamedScenario {
-        name: value.as_str().map_or_else(|| value.to_string(), str::to_owned),
-        scenario: over.apply_to(&only.scenario, value),
-    };
-    Ok(over.values.iter().map(to_row).collect())
+    if over.is_ignored() {
+        return Err(format!("a comparison ignores `{}`, so all rows would be equal", over.field));
+    }
+    let mut rows = Vec::new();
+    for value in &over.values {
+        let name = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        let file = over.apply_to(&only.scenario, value);
+        let file = file.map_err(|reason| format!("{}: {reason}", over.field))?;
+        let loaded = load_scenario(file.as_bytes(), &program.registry).map_err(|located| {
+            let mistakes = located.into_iter().map(|it| Mistake {
+                path: it.path,
+                message: it.message,
+                help: it.help,
+            });
+            wrong_value(over, &name, &Vec::from_iter(mistakes))
+        })?;
+        rows.push(NamedScenario { name, scenario: loaded.scenario });
+    }
+    Ok(rows)
 }
 
-/// Runs all rows with all seeds, and returns the results and the doubts. Each seed gives one list of faults, which all
-/// rows share. So the rows differ only in the system or in the compared setting.
+/// Runs all rows with all seeds. Each seed gives one list of faults, which all rows share, so they differ only in the system
+/// or in the compared setting. Rows that differ in the cluster, the network or the faults each get their own list.
 fn run_comparison(
     program: &Program,
     args: &CompareArgs,
     scenarios: &[(PathBuf, LoadedScenario)],
-) -> Result<(ComparisonResults, Vec<String>), String> {
-    let rows = named_scenarios(args, scenarios)?;
+) -> Result<(ComparisonResults, ComparisonDetails), String> {
+    let rows = named_scenarios(program, args, scenarios)?;
     if args.seeds.count == 0 {
         return Err("a comparison needs at least one seed".to_owned());
     }
-    let to_entry = |NamedScenario { scenario, .. }: &NamedScenario| {
-        let system = program.registry.find(&scenario.system);
-        let system = system.ok_or_else(|| format!("no system `{}`", scenario.system))?;
-        Ok(ComparedSystem { system, scenario: scenario.clone() })
-    };
-    let entries = rows.iter().map(to_entry).collect::<Result<Vec<_>, String>>()?;
-    let unfit_message = |unfit| unfit_message(args.over.as_ref(), &rows, unfit);
-    let comparison = Comparison::new(entries).map_err(unfit_message)?;
+    let shares_faults = args.over.as_ref().is_none_or(SettingValues::is_of_system);
+    let mut groups = Vec::new();
+    for rows in rows.chunks(if shares_faults { rows.len() } else { 1 }) {
+        groups.push(Group::new(program, args.over.as_ref(), rows)?);
+    }
     let pool = start_threads(args.jobs)?;
-    let (measured, inconclusive) =
-        pool.install(|| run_all(args.seeds, &comparison)).map_err(unfit_message)?;
+    let sums = pool.install(|| run_all(args.seeds, &groups))?;
+    let Sums { measured, inconclusive, distributions } = sums;
     let setting = args.over.as_ref().map(|over| over.field.clone());
+    let first = &groups[0];
     let evaluation = match &setting {
-        Some(setting) => comparison.evaluate_setting(setting, &measured).map_err(unfit_message)?,
-        None => SettingEvaluation::default(),
+        Some(setting) if shares_faults => {
+            let evaluation = first.comparison.evaluate_setting(setting, &measured);
+            evaluation.map_err(|unfit| unfit_message(first.over, first.rows, unfit))?
+        }
+        _ => SettingEvaluation::default(),
     };
     let mut figures = evaluation.figures.into_iter();
     let to_row =
@@ -140,15 +155,17 @@ fn run_comparison(
             sum,
             figures: figures.next().unwrap_or_default(),
         };
-    let names = |kinds: &[ChaosKind]| kinds.iter().map(|kind| kind.name().to_owned()).collect();
+    let mut kinds = Vec::new();
+    let mut left_out = Vec::new();
+    for group in groups.iter().filter(|group| group.rows[0].scenario.chaos.is_some()) {
+        add_names(&mut kinds, &group.comparison.kinds);
+        add_names(&mut left_out, &group.comparison.left_out);
+    }
     let compared = ComparisonResults {
         interrupted: is_interrupted(),
         rows: rows.iter().zip(measured).map(to_row).collect(),
-        kinds: match rows[0].scenario.chaos {
-            Some(_) => names(&comparison.kinds),
-            None => Vec::new(),
-        },
-        left_out: names(&comparison.left_out),
+        kinds,
+        left_out,
         setting,
         optimum: evaluation.optimum,
         outage: shortest_outage_in(&rows[0].scenario),
@@ -158,7 +175,54 @@ fn run_comparison(
         Some(format!("{}: {}", row.name, runs.doubt(&named.scenario, &row.sum)?))
     });
     let doubts = compared.doubts().into_iter().chain(of_runs).collect();
-    Ok((compared, doubts))
+    Ok((compared, ComparisonDetails { doubts, distributions, has_own_faults: !shares_faults }))
+}
+
+fn add_names(names: &mut Vec<String>, kinds: &[ChaosKind]) {
+    for kind in kinds {
+        if !names.iter().any(|name| name == kind.name()) {
+            names.push(kind.name().to_owned());
+        }
+    }
+}
+
+/// Rows that share their faults.
+struct Group<'g> {
+    over: Option<&'g SettingValues>,
+    rows: &'g [NamedScenario],
+    systems: Vec<&'g dyn AnySystem>,
+    comparison: Comparison<'g>,
+}
+
+/// The result of one row with one seed.
+type RowResult = ((Measurements, Judgement), Vec<Measure>);
+
+impl<'g> Group<'g> {
+    fn new(
+        program: &'g Program,
+        over: Option<&'g SettingValues>,
+        rows: &'g [NamedScenario],
+    ) -> Result<Self, String> {
+        let mut entries = Vec::new();
+        for NamedScenario { scenario, .. } in rows {
+            let system = program.registry.find(&scenario.system);
+            let system = system.ok_or_else(|| format!("no system `{}`", scenario.system))?;
+            entries.push(ComparedSystem { system, scenario: scenario.clone() });
+        }
+        let systems = entries.iter().map(|entry| entry.system).collect();
+        let comparison = Comparison::new(entries).map_err(|it| unfit_message(over, rows, it))?;
+        Ok(Self { over, rows, systems, comparison })
+    }
+
+    fn run(&self, seed: u64) -> Result<Vec<RowResult>, String> {
+        let mut measures = Vec::new();
+        let mut measure = |row: usize, outcome: &Outcome| {
+            measures.push(Distributions::measures_of(self.systems[row], outcome));
+        };
+        let results = self.comparison.run_and_show(seed, &mut measure);
+        let results = results.map_err(|unfit| unfit_message(self.over, self.rows, unfit))?;
+        Ok(results.into_iter().zip(measures).collect())
+    }
 }
 
 /// Explains why a row cannot be compared with the others.
@@ -167,43 +231,63 @@ fn unfit_message(
     rows: &[NamedScenario],
     UnfitSystem { entry, mistakes }: UnfitSystem,
 ) -> String {
-    let mistakes_text = mistakes.iter().map(Mistake::to_string).collect::<Vec<_>>().join("; ");
     let row = &rows[entry].name;
-    let first = &rows[0].name;
-    let Some(SettingValues { field, .. }) = over else {
-        return format!("{row} cannot run under the conditions of {first}: {mistakes_text}");
-    };
+    match over {
+        Some(over) => wrong_value(over, row, &mistakes),
+        None => {
+            let mistakes = join_mistakes(&mistakes);
+            format!("{row} cannot run under the conditions of {}: {mistakes}", rows[0].name)
+        }
+    }
+}
+
+fn wrong_value(over: &SettingValues, value: &str, mistakes: &[Mistake]) -> String {
     // A setting that is an object must be given completely.
     let incomplete = mistakes.iter().find(|mistake| needs_whole_object(mistake));
     let hint = incomplete.map_or(String::new(), |Mistake { path, .. }| {
         format!("; give the whole object, as in --over '{path}={{\"NAME\":VALUE,...}},...'")
     });
-    format!("{field} cannot be {row}: {mistakes_text}{hint}")
+    format!("{} cannot be {value}: {}{hint}", over.field, join_mistakes(mistakes))
 }
 
-/// Runs all entries with all seeds, until an interrupt.
-fn run_all(
-    seeds: Seeds,
-    comparison: &Comparison<'_>,
-) -> Result<(Vec<Measurements>, Vec<InconclusiveRuns>), UnfitSystem> {
-    let mut inconclusive = vec![InconclusiveRuns::default(); comparison.len()];
-    let mut sums = vec![Measurements::default(); comparison.len()];
+/// The results of each row.
+struct Sums {
+    measured: Vec<Measurements>,
+    inconclusive: Vec<InconclusiveRuns>,
+    distributions: Vec<Distributions>,
+}
+
+/// Runs all rows with all seeds, until an interrupt.
+fn run_all(seeds: Seeds, groups: &[Group<'_>]) -> Result<Sums, String> {
+    let row_count = groups.iter().map(|group| group.rows.len()).sum();
+    let mut sums = Sums {
+        measured: vec![Measurements::default(); row_count],
+        inconclusive: vec![InconclusiveRuns::default(); row_count],
+        distributions: vec![Distributions::default(); row_count],
+    };
+    let run_rows = |seed: u64| -> Result<Vec<RowResult>, String> {
+        let mut results = Vec::new();
+        for group in groups {
+            results.extend(group.run(seed)?);
+        }
+        Ok(results)
+    };
     let seeds_end = seeds.first.saturating_add(seeds.count);
     let mut next_seed = seeds.first;
     while next_seed < seeds_end && !is_interrupted() {
         let batch_end = next_seed.saturating_add(SEEDS_PER_BATCH).min(seeds_end);
         let batch = (next_seed..batch_end).into_par_iter();
-        let runs: Vec<_> =
-            batch.map(|seed| comparison.run_and_judge(seed)).collect::<Result<_, _>>()?;
+        let runs: Vec<_> = batch.map(run_rows).collect::<Result<_, _>>()?;
         for (seed, run) in (next_seed..batch_end).zip(runs) {
-            for (row, (measured, judgement)) in run.into_iter().enumerate() {
-                sums[row].add(measured);
-                inconclusive[row].add(seed, &judgement);
+            for (row, ((measured, judgement), measures)) in run.into_iter().enumerate() {
+                sums.measured[row].add(measured);
+                sums.inconclusive[row].add(seed, &judgement);
+                sums.distributions[row].add(seed, &measures);
             }
         }
         next_seed = batch_end;
     }
-    Ok((sums, inconclusive))
+    Ok(sums)
 }
 
 /// Describes the failed runs, each with the command line that repeats it. `written` begins with their scenarios.

@@ -2,7 +2,7 @@
 
 use super::{outdated_history, start_threads};
 use crate::Program;
-use crate::args::{OutputArgs, ResultFormat, RunArgs, verbosity};
+use crate::args::{DEFAULT_SEED, OutputArgs, ResultFormat, RunArgs, default_seed, verbosity};
 use crate::exit::{CommandError, CommandResult, Exit};
 use crate::input;
 use crate::io::Io;
@@ -13,13 +13,15 @@ use crate::signals::is_interrupted;
 use interregnum_reports::failure::Investigation;
 use interregnum_reports::json::CommandResults;
 use interregnum_reports::{
-    RunRecord, ScenarioSummary, format_count, format_time, shell_quoted, terminal,
+    KeptRun, RunRecord, ScenarioSummary, format_count, format_time, shell_quoted, terminal,
 };
 use interregnum_sim::campaign::further_seeds::{find_expected_failure, needs_further_seed};
 use interregnum_sim::campaign::{
-    Campaign, CampaignEnd, RepeatedRuns, RunResult, Seeds, SimulatorFailure, parse_seed,
+    Campaign, CampaignEnd, RepeatedRuns, RunResult, Seeds, SimulatorFailure, run_once,
 };
+use interregnum_sim::internal::{Chronicle, Chronicler};
 use interregnum_sim::registry::LoadedScenario;
+use interregnum_sim::run::monitor::Monitor;
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::verdict::{Judgement, Verdict, judge};
 use interregnum_sim::scenario::{ExpectedResult, Scenario};
@@ -30,11 +32,11 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-/// The environment variable with the default seed.
-const SEED_VARIABLE: &str = "INTERREGNUM_SEED";
+/// The most scenarios that each get their story. More are summed up by system.
+const MAX_TOLD_SCENARIOS: usize = 2;
 
-/// The seed if neither an option, the file nor the environment gives one.
-const DEFAULT_SEED: u64 = 1;
+/// The scenario with which the tour begins. If it was run, it is the one to recommend.
+const TOUR_SCENARIO: &str = "leadership/failover.json";
 
 /// The most command lines at the end of the output. Each repeats the first run of a scenario that did not pass.
 const MAX_REPLAY_LINES: usize = 10;
@@ -82,6 +84,7 @@ pub(crate) fn run(program: &Program, args: &RunArgs, io: &mut Io) -> CommandResu
         summaries: Vec::new(),
         renewed: Vec::new(),
         is_alone: scenarios.len() == 1,
+        tells_stories: scenarios.len() <= MAX_TOLD_SCENARIOS,
         started: Instant::now(),
     };
     session.renew_histories(&mut scenarios);
@@ -96,19 +99,6 @@ fn judge_among(seeds: Seeds, scenario: &Scenario, outcome: &Outcome) -> Judgemen
         judgement.verdict = Verdict::Failed;
     }
     judgement
-}
-
-/// Returns the seed that the environment gives.
-fn default_seed() -> Result<Option<u64>, String> {
-    match std::env::var(SEED_VARIABLE) {
-        Err(std::env::VarError::NotPresent) => Ok(None),
-        Err(error) => Err(format!("{SEED_VARIABLE}: {error}; unset it, or use --seed")),
-        // Some CI systems can only empty a variable, not unset it.
-        Ok(text) if text.is_empty() => Ok(None),
-        Ok(text) => parse_seed(&text).map(Some).map_err(|expected| {
-            format!("{SEED_VARIABLE}={text}: {expected}; unset it, or use --seed")
-        }),
-    }
 }
 
 /// One execution of the command.
@@ -128,6 +118,8 @@ struct RunSession<'s> {
     renewed: Vec<PathBuf>,
     /// True if there is only one scenario.
     is_alone: bool,
+    /// True if each scenario is shown in full, even if it passes.
+    tells_stories: bool,
     started: Instant,
 }
 
@@ -143,16 +135,22 @@ impl RunSession<'_> {
                 break;
             }
             // An interrupt has cancelled this run, but later runs of the batch may have ended before it.
-            if let Some(Ok(None)) = batch_results.front() {
+            if let Some((Ok(None), _)) = batch_results.front() {
                 batch_results.pop_front();
                 continue;
             }
             if batch_results.is_empty() {
                 batch_results = self.run_batch(&scenarios[number..]);
             }
-            let only_run =
-                batch_results.pop_front().map(|run| self.or_further_seed(path, scenario, run));
-            match self.run_scenario(path, scenario, only_run) {
+            let (only_run, chronicle) = batch_results.pop_front().unzip();
+            let only_run = only_run.map(|run| self.or_further_seed(path, scenario, run));
+            let result = self.run_scenario(path, scenario, only_run);
+            if let Some(summary) = self.summaries.last_mut()
+                && let Some(chronicle) = chronicle.flatten()
+            {
+                summary.tell_story(&chronicle);
+            }
+            match result {
                 Ok(end) => interrupted |= end.interrupted,
                 Err(error) => {
                     let replay = self.program.replay_command(path, scenario, error.seed, None);
@@ -216,7 +214,10 @@ impl RunSession<'_> {
 
     /// Runs the next scenarios in parallel if each has a single run. One after the other, they would use one thread
     /// only.
-    fn run_batch(&self, scenarios: &[(PathBuf, LoadedScenario)]) -> VecDeque<RunResult> {
+    fn run_batch(
+        &self,
+        scenarios: &[(PathBuf, LoadedScenario)],
+    ) -> VecDeque<(RunResult, Option<Chronicle>)> {
         if self.seeds.is_some_and(|seeds| seeds.count > 1) {
             return VecDeque::new();
         }
@@ -225,11 +226,16 @@ impl RunSession<'_> {
         let campaigns: Vec<_> = campaigns
             .map(|(earlier_runs, (_, loaded))| self.campaign_of(loaded, earlier_runs))
             .collect();
-        let progress = &self.progress;
+        let (progress, tells_stories) = (&self.progress, self.tells_stories);
+        let run = |campaign: &Campaign<'_>| {
+            let chronicler = Chronicler::new(progress);
+            let monitor: &dyn Monitor = if tells_stories { &chronicler } else { progress };
+            (campaign.run_one(0, monitor), chronicler.into_chronicle())
+        };
         self.pool.install(|| {
             // Long runs are distributed one by one.
             let campaigns = campaigns.par_iter().with_max_len(1);
-            campaigns.map(|campaign| campaign.run_one(0, progress)).collect()
+            campaigns.map(run).collect()
         })
     }
 
@@ -302,9 +308,12 @@ impl RunSession<'_> {
         };
         let node_names = self.program.node_names(loaded);
         let mut summary = ScenarioSummary::new(case.clone(), &loaded.scenario, seeds)
-            .with_node_names(node_names.clone())
             .requiring_sometimes(self.args.require_sometimes)
             .with_probes(&loaded.prepared.probes(), &self.summaries);
+        let system = self.program.registry.find(&loaded.scenario.system);
+        if let Some(system) = system {
+            summary = summary.of_system(system);
+        }
         // The result of a single run is printed right after this.
         let is_printed = self.args.output.format == ResultFormat::Human;
         let is_printed_next = seeds.count == 1 && is_printed && self.regressions.is_none();
@@ -326,6 +335,9 @@ impl RunSession<'_> {
                 replay: &replay,
             };
             summary.add_run(&record);
+            if let Some(system) = system {
+                summary.add_measures(system, &outcome);
+            }
             output.add_run(&record);
             if judgement.verdict == Verdict::Failed {
                 progress.record_failure();
@@ -357,12 +369,32 @@ impl RunSession<'_> {
             let io = &mut *self.output.io;
             self.progress.line.suspend(|| io.print_note_line(&note));
         }
-        let is_shown = self.is_alone || summary.verdict() != Some(Verdict::Passed);
+        let is_shown = self.tells_stories || summary.verdict() != Some(Verdict::Passed);
         if is_shown && (is_printed || self.regressions.is_some()) {
             self.explain(path, &loaded.scenario, &mut summary);
         }
+        if self.tells_stories && self.args.out.is_some() {
+            self.repeat_worst_run(path, loaded, &mut summary);
+        }
         self.summaries.push(summary);
         end
+    }
+
+    /// Gives the report of many seeds the story of its worst run.
+    fn repeat_worst_run(
+        &self,
+        path: &Path,
+        loaded: &LoadedScenario,
+        summary: &mut ScenarioSummary,
+    ) {
+        let Some(seed) = summary.worst_seed() else { return };
+        let chronicler = Chronicler::new(&self.progress);
+        let result = self.pool.install(|| run_once(&*loaded.prepared, seed, &chronicler));
+        let Ok(Some(outcome)) = result else { return };
+        let Some(chronicle) = chronicler.into_chronicle() else { return };
+        let judgement = judge(&loaded.scenario, &outcome);
+        let replay = self.program.replay_command(path, loaded, seed, Some(outcome.fingerprint));
+        summary.add_worst_run(KeptRun::new(outcome, judgement, replay), &chronicle);
     }
 
     /// Several scenarios may run at once, and their times cannot be told apart.
@@ -410,13 +442,13 @@ impl RunSession<'_> {
         let Some(summary) = self.summaries.last() else { return };
         let style = self.output.io.style();
         let has_passed = summary.verdict() == Some(Verdict::Passed);
-        let is_short = has_passed && (!self.is_alone || self.args.output.quiet);
+        let is_short = has_passed && (!self.tells_stories || self.args.output.quiet);
         let mut text = match (is_short, self.args.verbose) {
             (true, is_verbose) => terminal::short_summary(style, summary, !is_verbose),
             (false, true) => terminal::summary(style, summary),
             (false, false) => terminal::brief_summary(style, summary),
         };
-        if !self.is_alone && !has_passed {
+        if !self.is_alone && !is_short {
             text.push('\n');
         }
         let output = &mut self.output;
@@ -440,7 +472,7 @@ impl RunSession<'_> {
             verdict,
             verbosity(quiet, verbose),
         );
-        if has_overview && !quiet {
+        if has_overview && !quiet && !self.tells_stories {
             self.output.print_text(&if verbose { format!("\n{tables}") } else { tables });
             if has_passed {
                 self.print_next_steps(scenarios);
@@ -485,7 +517,8 @@ impl RunSession<'_> {
     /// Prints what to try after several scenarios have passed.
     fn print_next_steps(&mut self, scenarios: &[(PathBuf, LoadedScenario)]) {
         let sound = self.summaries.iter().position(|summary| !summary.expects_planted_bug());
-        let Some((example, _)) = scenarios.get(sound.unwrap_or(0)) else { return };
+        let of_tour = scenarios.iter().position(|(path, _)| path.ends_with(TOUR_SCENARIO));
+        let Some((example, _)) = scenarios.get(of_tour.or(sound).unwrap_or(0)) else { return };
         let command = &self.program.command;
         let file = shell_quoted(example);
         let seed = self.args.seed.map_or_else(String::new, |seed| format!(" --seed {seed:#x}"));

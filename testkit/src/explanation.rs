@@ -77,7 +77,9 @@ pub(crate) fn explain(
             describe_evidence(&nodes, failure.save_program_evidence(system, scenario, &nodes));
     }
     let InvestigatedFailure { run, explanation, reduced, .. } = failure;
-    let mut message = terminal::explained_failure(TerminalStyle::PLAIN, run, &explanation);
+    // `#[should_panic(expected = ...)]` must find each phrase, wherever a row would break.
+    let style = TerminalStyle::PLAIN.unwrapped();
+    let mut message = terminal::explained_failure(style, run, &explanation);
     if reduced.as_ref().is_some_and(|it| it.gave_up) && !is_interrupted() {
         message +=
             &format!("  To reduce it further, set {}={}.\n", Effort::VARIABLE, effort.raised());

@@ -5,6 +5,7 @@ mod commands;
 mod replicas;
 mod root_folders;
 
+use crate::fixtures::in_one_row;
 use serde_json::{Value, json};
 use std::fs;
 use std::process::Command;
@@ -73,7 +74,7 @@ impl Folder {
 
 #[track_caller]
 fn assert_has(text: &str, part: &str) {
-    assert!(text.contains(part), "`{part}` is not in:\n{text}");
+    assert!(in_one_row(text).contains(&in_one_row(part)), "`{part}` is not in:\n{text}");
 }
 
 const SOUND: &[&str] = &["sh", "{here}/client.sh", "sync"];

@@ -17,7 +17,7 @@ impl<V: fmt::Debug, R: Rules> fmt::Display for Register<V, R> {
             }
             f.write_str("; ")?;
         }
-        write!(f, "serves {} calls; start {}", self.operations.len(), self.starts.current.0)?;
+        write!(f, "calls {}; start {}", self.operations.len(), self.starts.current.0)?;
         if !self.starts.durable {
             f.write_str(", not yet durable")?;
         }

@@ -2,9 +2,9 @@
 
 use super::connections::link_of;
 use super::steps::TraceStep;
-use super::values::{round_times, words_in};
 use super::wording::{Narrator, client, is_sync};
 use crate::formatting::{format_count, format_number, printable_text};
+use crate::story::values::{round_times, words_in};
 use interregnum_core::{Activity, FileActivity, HexDump, Link, LogLevel, ShortBytes, Span};
 use interregnum_sim::campaign::recording::LogLine;
 use interregnum_sim::cluster::event::{CrashCause, EventKind as Kind};

@@ -1,9 +1,9 @@
 //! Places the evidence of a failure at the steps that it is about.
 
-use super::debug_tree::outline;
-use super::values::{names_in, round_times, sentence};
 use super::wording::Narrator;
 use crate::formatting::{format_count, format_time};
+use crate::story::debug_tree::outline;
+use crate::story::values::{names_in, round_times, sentence};
 use interregnum_core::NodeId;
 use interregnum_sim::campaign::recording::FailureTrace;
 use interregnum_sim::run::outcome::Violation;
@@ -17,13 +17,23 @@ pub(super) struct PlacedEvidence(Vec<Piece>);
 
 struct Piece {
     step: Option<usize>,
+    at_ns: u64,
     /// The time and the node.
     place: String,
+    /// The name of the node, if the piece has one.
+    node: String,
     text: String,
     /// True if the text says no more than the step: a client's call, its reply, or a printed line.
     is_told_by_step: bool,
     /// The number of names that it shares with the description of the failure.
     weight: usize,
+}
+
+impl Piece {
+    fn is_shown_by(&self, chosen: &BTreeSet<usize>) -> bool {
+        self.step.is_some_and(|step| chosen.contains(&step))
+            && (self.is_told_by_step || self.text.len() <= MAX_NOTE_CHARS)
+    }
 }
 
 impl PlacedEvidence {
@@ -57,7 +67,9 @@ impl PlacedEvidence {
                 evidence.what.len() > MAX_NOTE_CHARS && trace.events.iter().any(is_printed);
             Piece {
                 step,
+                at_ns: evidence.at_ns,
                 place: format!("at {}{node}", round_times(&format_time(evidence.at_ns))),
+                node: node.trim_start().to_owned(),
                 text: sentence(&words, &names),
                 is_told_by_step: named.is_some() && (evidence.node.is_none() || is_long_line),
                 weight: names_in(&evidence.what)
@@ -88,13 +100,15 @@ impl PlacedEvidence {
         (!pieces.is_empty()).then(|| notes.map(|piece| &*piece.text).collect::<Vec<_>>().join("; "))
     }
 
+    /// Returns the time, the node and the text of each piece that the chosen steps do not show.
+    pub(super) fn unshown(&self, chosen: &BTreeSet<usize>) -> Vec<(u64, &str, &str)> {
+        let rest = self.0.iter().filter(|piece| !piece.is_shown_by(chosen));
+        rest.map(|piece| (piece.at_ns, &*piece.node, &*piece.text)).collect()
+    }
+
     /// Lists the evidence that the chosen steps do not show, in at most `max_lines` lines. The latest is kept.
     pub(super) fn rest(&self, chosen: &BTreeSet<usize>, max_lines: usize) -> Vec<String> {
-        let is_shown = |piece: &&Piece| {
-            piece.step.is_some_and(|step| chosen.contains(&step))
-                && (piece.is_told_by_step || piece.text.len() <= MAX_NOTE_CHARS)
-        };
-        let rest = self.0.iter().filter(|piece| !is_shown(piece));
+        let rest = self.0.iter().filter(|piece| !piece.is_shown_by(chosen));
         last_lines(
             rest.map(|piece| format!("{}: {}", piece.place, piece.text)).collect(),
             max_lines,

@@ -4,31 +4,38 @@
 //! fields. Older results are explained from their recordings.
 
 use super::activities::whole_values;
-use super::debug_tree::outline;
+use super::brief::Brief;
+use super::brief_wording::BriefNarrator;
 use super::evidence::{PlacedEvidence, last_lines};
 use super::faults;
 use super::kept_run::KeptRun;
 use super::losses;
-pub use super::node_names::NodeNames;
 use super::selection::{Origin, select};
 use super::standstill::Repetitions;
 use super::steps::Steps;
-use super::values::{names_in, quoted_words_in, sentence};
 use super::wording::Narrator;
 use crate::failure::limit::SearchLimit;
 use crate::formatting::{format_count, format_number};
+use crate::story::debug_tree::outline;
+use crate::story::node_names::Names;
+pub use crate::story::node_names::NodeNames;
+use crate::story::values::{names_in, quoted_words_in, readable, sentence};
+use crate::story::{Moment, MomentKind, Story};
 use interregnum_sim::campaign::recording::{
     FailureTrace, LogLine, RunLog, record_failure_within, trace_failure, usual_log_patterns,
 };
 use interregnum_sim::campaign::shrink::{
     FailingSeeds, ShrunkRun, count_failing_seeds, faults_and_events,
 };
+use interregnum_sim::check::PlantedBug;
 use interregnum_sim::check::common::REPEATABLE;
+use interregnum_sim::internal::{Chronicle, Chronicler};
 use interregnum_sim::registry::{AnySystem, PreparedScenario};
 use interregnum_sim::run::monitor::Monitor;
 use interregnum_sim::run::outcome::{Observed, Outcome, TraceLine, Violation, as_hex};
 use interregnum_sim::run::stored_text::{STOPPED_AT_BUDGET, node_number};
 use interregnum_sim::scenario::Scenario;
+use interregnum_sim::system::Wording;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -75,6 +82,15 @@ pub struct Explanation {
     /// The reason if a reduction has failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_reduced: Option<String>,
+    /// For state machines, the few moments that lead to the failure. For programs, the story of the whole run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) story: Option<Story>,
+    /// True if the story explains the failure without the steps.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_told_by_story: bool,
+    /// The defect of the planted bug, if it acts in the story.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) defect: Option<String>,
 }
 
 /// One input of a process with its effects, or one disturbance.
@@ -97,7 +113,7 @@ pub struct Step {
     pub change: String,
     /// What the check says about the step. `None` if it is no evidence.
     pub evidence: Option<String>,
-    /// True if `has_bug` was true in the step.
+    /// True if the planted bug acts in the step.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_bug: bool,
     /// True if programs have done other things since the previous step that is shown.
@@ -114,6 +130,28 @@ pub(super) struct Background {
     pub(super) node_names: NodeNames,
     /// The patterns of the lines that programs print in runs that pass.
     pub(super) usual_lines: Option<BTreeSet<String>>,
+    /// The names of a node's processes.
+    pub(super) parts: &'static [&'static str],
+    /// True if the failed property is that of a lower layer.
+    pub(super) is_of_lower_layer: bool,
+    pub(super) chronicle: Option<Chronicle>,
+}
+
+impl Background {
+    /// Returns all moments of the run, including the storyteller's details.
+    fn detailed_story(&self, outcome: &Outcome) -> Story {
+        let Some(chronicle) = &self.chronicle else {
+            return Story { seed: outcome.seed, ..Story::default() };
+        };
+        let names = Names { nodes: &self.node_names, parts: self.parts };
+        let mut story = Story::unabridged(outcome, chronicle, &self.node_names);
+        for (at_ns, words) in &chronicle.details {
+            let words = names.in_clause(&readable(words));
+            story.moments.push(Moment::new(*at_ns, MomentKind::System, words));
+        }
+        story.moments.sort_by_key(|moment| moment.at_ns);
+        story
+    }
 }
 
 /// A smaller run with the same failure.
@@ -174,9 +212,23 @@ impl Explanation {
         let Ok(prepared) = system.prepare(scenario) else { return Self::of_recording(run) };
         let parts = system.parts().iter().enumerate().skip(1);
         let processes = Vec::from_iter(parts.map(|(number, name)| format!("p{number} is {name}")));
-        let node_names = NodeNames::of(&system.node_kinds());
-        let explanation = Self::of_repeated_run((&*prepared, scenario), run, node_names, monitors);
-        Self { processes: processes.join(", "), ..explanation }
+        let failed = run.outcome.violation.as_ref().map(|violation| &*violation.invariant);
+        let background = Background {
+            node_names: NodeNames::of(&system.node_kinds()),
+            parts: system.parts(),
+            is_of_lower_layer: system.lower_properties().iter().any(|it| Some(it.id) == failed),
+            ..Background::default()
+        };
+        let mut explanation =
+            Self::of_repeated_run((&*prepared, scenario), run, background, monitors);
+        explanation.processes = processes.join(", ");
+        let bug = system.mutants().iter().find(|bug| scenario.mutant.as_deref() == Some(bug.id));
+        // A bug that any property may catch is that of a test, and has no description of its own.
+        let bug = bug.filter(|bug| bug.expected != PlantedBug::ANY_PROPERTY);
+        if explanation.story.iter().flat_map(|story| &story.moments).any(|it| it.has_bug) {
+            explanation.defect = bug.map(|bug| bug.defect.to_owned());
+        }
+        explanation
     }
 
     /// Explains a run as it is.
@@ -189,7 +241,7 @@ impl Explanation {
         Self::of_repeated_run(
             (prepared, scenario),
             run,
-            NodeNames::default(),
+            Background::default(),
             (monitor, Some(monitor)),
         )
     }
@@ -198,15 +250,18 @@ impl Explanation {
     fn of_repeated_run(
         (prepared, scenario): (&dyn PreparedScenario, &Scenario),
         run: &mut KeptRun,
-        node_names: NodeNames,
+        mut background: Background,
         (monitor, limit): (&dyn Monitor, Option<&dyn Monitor>),
     ) -> Self {
-        let trace = trace_failure(prepared, &run.outcome, monitor);
+        let chronicler = Chronicler::new(monitor);
+        let trace = trace_failure(prepared, &run.outcome, &chronicler);
+        if trace.is_some() {
+            background.chronicle = chronicler.into_chronicle();
+        }
         let should_repeat =
             run.outcome.violation.as_ref().is_some_and(|it| it.invariant != REPEATABLE.id);
         let has_changed = should_repeat && trace.is_none() && !monitor.is_cancelled();
         let trace = trace.unwrap_or_default();
-        let mut background = Background { node_names, usual_lines: None };
         let mut activities = trace.events.iter().flat_map(|event| &event.activities);
         if activities.any(|told| LogLine::of(&told.activity).is_some())
             && !run.outcome.was_never_ready()
@@ -217,6 +272,7 @@ impl Explanation {
         let (mut explanation, lines) = Self::of_trace(&run.outcome, &trace, &background);
         if has_changed {
             explanation.leads.push(CHANGED_BY_TRACE.to_owned());
+            explanation.is_told_by_story = false;
         }
         if let Some(recording) = &mut run.recording {
             recording.lines.extend(lines.into_iter().cloned());
@@ -297,7 +353,9 @@ impl Explanation {
         if !trace.programs.is_empty() {
             faults::insert_as_steps(&mut explanation.steps, &trace.faults, violation.at_ns, nodes);
         }
-        explanation.sentence = sentence(&nodes.describe_failure(violation), &narrator.names);
+        let all_names = Names { nodes, parts: background.parts };
+        let description = all_names.with_processes(&nodes.describe_failure(violation));
+        explanation.sentence = sentence(&description, &narrator.names);
         let faults =
             violation.faults.iter().map(|fault| sentence(&nodes.translate(fault), &narrator.names));
         explanation.faults =
@@ -305,6 +363,7 @@ impl Explanation {
         explanation.file_rules = losses::rules(&trace.power_failures);
         explanation.waits = waits.into_iter().map(|wait| wait.words).collect();
         explanation.leads = evidence.rest(&chosen, MAX_LEADS);
+        let evidence_count = explanation.leads.len();
         for line in violation.last_lines() {
             explanation.leads.push(line.describe(&|node| nodes.of_node(node)));
         }
@@ -320,6 +379,25 @@ impl Explanation {
             explanation
                 .leads
                 .push(format!("{process} before it panicked: {}", outline(&before.state)));
+        }
+        explanation.is_told_by_story = trace.programs.is_empty() && !explanation.steps.is_empty();
+        if explanation.is_told_by_story {
+            let has_own_words =
+                trace.events.iter().any(|it| matches!(it.wording, Wording::Words(_)));
+            let folds = !background.is_of_lower_layer;
+            let narrator =
+                BriefNarrator { narrator: &narrator, names: all_names, folds, has_own_words };
+            let brief =
+                Brief { narrator, violation, origin: &origin, evidence: &evidence, note: &note };
+            let notes = &explanation.leads[evidence_count..];
+            explanation.story = Some(brief.tell(background.detailed_story(outcome), notes));
+        } else if let Some(chronicle) = &background.chronicle {
+            let mut story = Story::of(outcome, chronicle, nodes);
+            let failure =
+                Moment::new(violation.at_ns, MomentKind::Step, explanation.sentence.clone());
+            let place = story.moments.partition_point(|it| it.at_ns <= violation.at_ns);
+            story.moments.insert(place, Moment { evidence: Some(String::new()), ..failure });
+            explanation.story = Some(story);
         }
         let is_chosen = |line: &&TraceLine| {
             steps.step_of_line.get(&line.line).is_some_and(|step| chosen.contains(step))

@@ -2,28 +2,29 @@
 //!
 //! ```text
 //! reduction -> FailureTrace -> steps -> connections -> selection -> wording, activities, standstill, waits -> Explanation
+//!                                                    '-> brief_wording, brief, with the run's story ----'
 //! ```
 
 mod activities;
+mod brief;
+mod brief_wording;
 mod connections;
-mod debug_tree;
 mod evidence;
 pub mod explanation;
 mod faults;
 pub(crate) mod kept_run;
 pub(crate) mod limit;
 mod losses;
-mod node_names;
 mod selection;
 mod standstill;
 mod steps;
-pub(crate) mod values;
 mod waits;
 mod wording;
 
-pub use debug_tree::outline;
+pub use crate::story::debug_tree::outline;
 
 use crate::formatting::{abridged, printable_text, property_title};
+use crate::story::values;
 use explanation::{Explanation, NodeNames};
 use interregnum_sim::campaign::odds::failure_odds;
 use interregnum_sim::campaign::recording::{

@@ -1,10 +1,10 @@
 //! Says where a run without progress stands: what each process waits for, and what it repeats.
 
-use super::debug_tree::outline;
 use super::steps::{Process, Steps, TraceStep};
-use super::values::round_times;
 use super::wording::{MAX_TIMERS, Narrator, client};
 use crate::formatting::format_count;
+use crate::story::debug_tree::outline;
+use crate::story::values::round_times;
 use interregnum_core::Span;
 use interregnum_sim::check::HighlightKind;
 use interregnum_sim::cluster::event::{Client, EventKind as Kind};

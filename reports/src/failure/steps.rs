@@ -2,8 +2,8 @@
 
 use super::activities::{is_formality, shape_of};
 use super::connections::Connections;
-use super::debug_tree::{Change, changes};
-use super::values::variants;
+use crate::story::debug_tree::{Change, changes};
+use crate::story::values::variants;
 use interregnum_core::{Activity, CallId, FileActivity};
 use interregnum_sim::campaign::recording::FailureTrace;
 use interregnum_sim::cluster::event::EventKind as Kind;

@@ -1,6 +1,6 @@
-use super::debug_tree::{changes, describe};
-use super::values::{cut, names_in, readable, round_times, tokens};
 use super::*;
+use crate::story::debug_tree::{changes, describe};
+use crate::story::values::{cut, names_in, readable, round_times, tokens};
 use crate::test_data;
 use interregnum_core::{NodeId, NodeSet};
 use interregnum_sim::campaign::recording::FailureTrace;
@@ -220,7 +220,7 @@ fn evidence_without_a_shown_step_is_listed() {
 /// Explains a run in which `n0` and `n1` are of the kind `db`.
 fn explained_with_kinds(outcome: &Outcome, trace: &FailureTrace) -> Explanation {
     let node_names = NodeNames::of(&[NodeKind::new("db", NodeSet::first(2))]);
-    let background = explanation::Background { node_names, usual_lines: None };
+    let background = explanation::Background { node_names, ..Default::default() };
     Explanation::of_trace(outcome, trace, &background).0
 }
 

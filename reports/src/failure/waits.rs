@@ -2,9 +2,9 @@
 
 use super::activities::{LATE_NS, is_formality, name_of};
 use super::connections::End;
-use super::values::round_times;
 use super::wording::Narrator;
 use crate::formatting::{format_count, printable_text};
+use crate::story::values::round_times;
 use interregnum_core::{Awaited, NodeId, ShortBytes, Span, WaitingTask};
 use interregnum_sim::cluster::event::{CrashCause, EventKind as Kind};
 use interregnum_sim::run::traced::Detail;

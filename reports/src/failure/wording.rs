@@ -1,10 +1,10 @@
 //! Says in words what a step did.
 
-use super::debug_tree::{self, abridged};
-use super::node_names::NodeNames;
 use super::steps::{Arrival, Steps, TraceStep, is_restart};
-use super::values::{names_in, round_times, variants};
 use crate::formatting::{format_count, printable};
+use crate::story::debug_tree::{self, abridged};
+use crate::story::node_names::NodeNames;
+use crate::story::values::{names_in, round_times, variants};
 use interregnum_core::Span;
 use interregnum_sim::cluster::event::{
     Client, CrashCause, DiskResult, DropCause, EventKind as Kind,
@@ -302,7 +302,7 @@ impl Narrator<'_, '_> {
     }
 
     /// Names the place of a write if it is on a shared disk, or is damaged at some time.
-    fn place(&self, write: &TracedEvent) -> String {
+    pub(super) fn place(&self, write: &TracedEvent) -> String {
         let Some(Detail::Place { name, is_shared }) = &write.detail else { return String::new() };
         let is_named = *is_shared || self.steps.damaged_places.contains(&**name);
         if is_named { format!("to {name}") } else { String::new() }

@@ -3,7 +3,8 @@
 mod pictures;
 
 use crate::formats::report_file::ReportFile;
-use crate::formatting::{format_number, format_time};
+use crate::formatting::{format_length, format_number, format_time};
+use crate::results::distribution::Distributions;
 use crate::terminal::{TerminalStyle, table};
 use interregnum_core::Span;
 use interregnum_sim::campaign::compare::{FailedRun, Measurements};
@@ -63,17 +64,104 @@ pub struct FailureReport {
 }
 
 /// The names of the columns. Those that begin with `>` contain numbers, and are aligned to the right.
-const COLUMNS: [&str; 9] =
-    ["System", ">Served", ">Outages", ">Median", ">95 %", ">Worst", ">Sent", ">Writes", ">Failed"];
+const COLUMNS: [&str; 6] = ["System", ">Served", ">Outages", ">Sent", ">Writes", ">Failed"];
+/// The columns of a measure's table, after the first.
+const MEASURE_COLUMNS: [&str; 5] = [">Median", ">90 %", ">99 %", ">Worst", ">Its seed"];
+
+/// The names of a table's columns, and the cells of its rows.
+type Table = (Vec<String>, Vec<Vec<String>>);
+
+/// The results of a comparison that [`ComparisonResults`] has no fields for.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+pub struct ComparisonDetails {
+    /// The reasons why the comparison is inconclusive.
+    pub doubts: Vec<String>,
+    /// The distributions of each row.
+    pub distributions: Vec<Distributions>,
+    /// True if the rows differ in their cluster, network or faults.
+    pub has_own_faults: bool,
+}
+
+impl ComparisonDetails {
+    fn of_doubts(doubts: &[String]) -> Self {
+        Self { doubts: doubts.to_vec(), ..Self::default() }
+    }
+
+    /// Returns a table for each measure.
+    fn measure_tables(&self, compared: &ComparisonResults) -> Vec<Table> {
+        let mut titles = Vec::new();
+        for distribution in self.distributions.iter().flat_map(Distributions::shown) {
+            if !titles.contains(&&distribution.title) {
+                titles.push(&distribution.title);
+            }
+        }
+        let mut tables = Vec::new();
+        for title in titles {
+            let mut columns = vec![title.clone()];
+            columns.extend(MEASURE_COLUMNS.map(str::to_owned));
+            let mut rows = Vec::new();
+            for (row, distributions) in compared.rows.iter().zip(&self.distributions) {
+                let mut cells = vec![row.name.clone()];
+                if let Some(distribution) = distributions.0.iter().find(|it| it.title == *title) {
+                    cells.extend(distribution.percentiles());
+                    cells.push(format!("{:#x}", distribution.worst_seed));
+                }
+                cells.resize(columns.len(), "–".to_owned());
+                rows.push(cells);
+            }
+            tables.push((columns, rows));
+        }
+        tables
+    }
+
+    /// Formats the comparison for the terminal.
+    #[must_use]
+    pub fn text(&self, style: TerminalStyle, compared: &ComparisonResults) -> String {
+        let mut text = String::new();
+        let tables =
+            [compared.columns_and_cells()].into_iter().chain(self.measure_tables(compared));
+        for (columns, mut rows) in tables {
+            for cell in rows.iter_mut().flatten() {
+                *cell = style.printable(cell);
+            }
+            let columns = Vec::from_iter(columns.iter().map(|name| style.printable(name)));
+            let columns = Vec::from_iter(columns.iter().map(String::as_str));
+            text += &(table(style, &columns, &rows) + "\n");
+        }
+        for note in [compared.describe_faults(self.has_own_faults), compared.legend()] {
+            if !note.is_empty() {
+                text += &style.wrapped("  ", 4, &style.printable(&note));
+            }
+        }
+        text
+    }
+
+    /// Returns the comparison as JSON.
+    #[must_use]
+    pub fn json(&self, compared: &ComparisonResults) -> Value {
+        let mut json = comparison_json_with(compared, &self.doubts);
+        for (index, distributions) in self.distributions.iter().enumerate() {
+            json["rows"][index]["distributions"] = json!(distributions);
+        }
+        json
+    }
+
+    /// Returns the scenarios of failed runs, the results as JSON, and the page.
+    #[must_use]
+    pub fn files(&self, compared: &ComparisonResults) -> Vec<ReportFile> {
+        let json = self.json(compared);
+        let page = crate::html::html_page("Comparison", &page_body(compared, self));
+        let mut files = Vec::from_iter(compared.failures().into_iter().map(|failure| failure.file));
+        files.push(ReportFile::new("compare.json", format!("{json:#}\n")));
+        files.push(ReportFile::new("index.html", page));
+        files
+    }
+}
 
 impl ComparisonRow {
     fn cells(&self) -> Vec<String> {
         let sum = &self.sum;
-        const TEN_MILLIS: u64 = 10_000_000;
-        let outage_length = |per_mille| match sum.outage_percentile_ns(per_mille) {
-            Some(ns) => format_time(ns / TEN_MILLIS * TEN_MILLIS),
-            None => "–".to_owned(),
-        };
         let per_answer = |count: u64| {
             let tenths = (count * 10).checked_div(sum.served).unwrap_or(0);
             format!("{}.{}", format_number(tenths / 10), tenths % 10)
@@ -83,9 +171,6 @@ impl ComparisonRow {
             self.name.clone(),
             sum.availability_ppm().map_or("–".to_owned(), percent),
             format_number(sum.outages.len() as u64),
-            outage_length(500),
-            outage_length(950),
-            outage_length(1_000),
             per_answer(sum.messages),
             per_answer(sum.writes),
             format_number(sum.failed),
@@ -135,11 +220,7 @@ fn figure_json(figure: &TimingFigure) -> (&'static str, Value) {
 
 /// Formats a time rounded down to three digits.
 fn format_rounded(time: Span) -> String {
-    let mut unit = 1;
-    while time.as_nanos() / unit >= 1_000 {
-        unit *= 10;
-    }
-    format_time(time.as_nanos() / unit * unit)
+    format_length(time.as_nanos())
 }
 
 impl ComparisonResults {
@@ -187,7 +268,7 @@ impl ComparisonResults {
     }
 
     /// Returns the names of the columns, and the cells of the rows.
-    fn columns_and_cells(&self) -> (Vec<String>, Vec<Vec<String>>) {
+    fn columns_and_cells(&self) -> Table {
         let mut columns = COLUMNS.map(str::to_owned).to_vec();
         if let Some(setting) = &self.setting {
             columns[0] = setting.split('.').next_back().unwrap_or_default().to_owned();
@@ -235,10 +316,13 @@ impl ComparisonResults {
     }
 
     /// Describes the faults of the runs, and those that were left out.
-    fn describe_faults(&self) -> String {
-        let mut text = match self.kinds.is_empty() {
-            true => "Faults: those of the first file".to_owned(),
-            false => format!("Random faults: {}", self.kinds.join(", ")),
+    fn describe_faults(&self, has_own_faults: bool) -> String {
+        let kinds = self.kinds.join(", ");
+        let mut text = match (kinds.is_empty(), has_own_faults) {
+            (true, false) => "Faults: those of the first file".to_owned(),
+            (true, true) => "Faults: those of the file, with the value of each row".to_owned(),
+            (false, false) => format!("Random faults: {kinds}"),
+            (false, true) => format!("Random faults, drawn anew for each row: {kinds}"),
         };
         if !self.left_out.is_empty() {
             text += "; left out because they would affect the systems differently: ";
@@ -276,14 +360,7 @@ const LEGEND: &str = "Served: the share of time without an outage. Outage: a tim
 /// Formats the comparison for the terminal.
 #[must_use]
 pub fn comparison_text(style: TerminalStyle, compared: &ComparisonResults) -> String {
-    let (columns, mut rows) = compared.columns_and_cells();
-    for cell in rows.iter_mut().flatten() {
-        *cell = style.printable(cell);
-    }
-    let columns: Vec<_> = columns.iter().map(String::as_str).collect();
-    let table = table(style, &columns, &rows);
-    let faults = style.printable(&compared.describe_faults());
-    format!("{table}\n  {faults}\n  {}\n", compared.legend())
+    ComparisonDetails::default().text(style, compared)
 }
 
 /// Returns the comparison as JSON.
@@ -326,27 +403,23 @@ pub fn comparison_files(compared: &ComparisonResults) -> Vec<ReportFile> {
 /// Like [`comparison_files`], with these doubts.
 #[must_use]
 pub fn comparison_files_with(compared: &ComparisonResults, doubts: &[String]) -> Vec<ReportFile> {
-    let json = comparison_json_with(compared, doubts);
-    let page = crate::html::html_page("Comparison", &page_body(compared, doubts));
-    let mut files: Vec<_> = compared.failures().into_iter().map(|failure| failure.file).collect();
-    files.push(ReportFile::new("compare.json", format!("{json:#}\n")));
-    files.push(ReportFile::new("index.html", page));
-    files
+    ComparisonDetails::of_doubts(doubts).files(compared)
 }
 
-fn page_body(compared: &ComparisonResults, doubts: &[String]) -> Markup {
+fn page_body(compared: &ComparisonResults, details: &ComparisonDetails) -> Markup {
     let (columns, rows) = compared.columns_and_cells();
     html! {
         main {
             h1 {
                 @match &compared.setting {
-                    Some(setting) => { "The same faults, " (compared.rows.len()) " values of " code { (setting) } }
+                    Some(setting) => { "The same seeds, " (compared.rows.len()) " values of " code { (setting) } }
                     None => { "The same faults, " (compared.rows.len()) " systems" }
                 }
             }
-            p.soft { (with_code(&compared.describe_faults())) ". " (compared.legend()) }
-            @for doubt in doubts { p { b { "Inconclusive: " } (with_code(doubt)) "." } }
+            p.soft { (with_code(&compared.describe_faults(details.has_own_faults))) ". " (compared.legend()) }
+            @for doubt in &details.doubts { p { b { "Inconclusive: " } (with_code(doubt)) "." } }
             (crate::html::table::plain(&columns, &rows))
+            @for (columns, rows) in details.measure_tables(compared) { (crate::html::table::plain(&columns, &rows)) }
             (failures_list(&compared.failures()))
             @if compared.rows.iter().any(|row| !row.figures.is_empty()) {
                 h2 { "Times for each value" }

@@ -98,7 +98,7 @@ impl FindingFile {
             finding: self,
             explanation,
         };
-        let shown = ShownRun { run: &self.run, explanation };
+        let shown = ShownRun::new(&self.run, explanation);
         let mut files =
             vec![ReportFile::new("finding.json", serde_json::to_string(&document)? + "\n")];
         files.extend(trace_files("run", shown.explained()));

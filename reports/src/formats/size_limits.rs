@@ -9,6 +9,8 @@
 use crate::audit::AuditResults;
 use crate::explanation::Explanation;
 use crate::formatting::{abridged, format_number, shortened};
+use crate::story::scene::MAX_NODES;
+use crate::story::{MAX_MOMENTS, Story};
 use crate::tables::counted;
 use crate::{KeptRun, ScenarioInfo, ScenarioSummary};
 use interregnum_sim::campaign::recording::FailureRecording;
@@ -32,6 +34,8 @@ const FIRST_EVENTS: usize = 200;
 const LAST_EVENTS: usize = 800;
 /// The highest number of buckets with the waiting times of clients.
 const MAX_BUCKETS: usize = 256;
+/// The highest number of measures of one scenario.
+const MAX_DISTRIBUTIONS: usize = 12;
 /// The highest number of explained notations.
 const MAX_NOTATIONS: usize = 60;
 /// The highest number of characters in a text.
@@ -66,8 +70,17 @@ fn limit_summary(summary: &ScenarioSummary) -> ScenarioSummary {
     shorten_scenario(&mut summary.case);
     summary.node_names.limit(MAX_NAME_CHARS);
     summary.kept.truncate(MAX_KEPT_RUNS);
-    for run in summary.kept.iter_mut().chain(&mut summary.example) {
+    for run in
+        summary.kept.iter_mut().chain(&mut summary.example).chain(summary.worst.as_deref_mut())
+    {
         shorten_run(run);
+    }
+    if let Some(story) = &mut summary.story {
+        shorten_story(story);
+    }
+    summary.distributions.0.truncate(MAX_DISTRIBUTIONS);
+    for distribution in &mut summary.distributions.0 {
+        shorten_name(&mut distribution.title);
     }
     summary.explanations.truncate(MAX_KEPT_RUNS);
     for explanation in &mut summary.explanations {
@@ -96,7 +109,34 @@ fn shorten_scenario(scenario: &mut ScenarioInfo) {
     }
 }
 
+fn shorten_story(story: &mut Story) {
+    // The story of a program's failure has one more moment.
+    story.moments.truncate(MAX_MOMENTS + 1);
+    story.notes.truncate(MAX_COMPARED_LINES);
+    story.nodes.truncate(MAX_NODES);
+    for moment in &mut story.moments {
+        for text in moment.evidence.iter_mut().chain([&mut moment.what]) {
+            cut_text(text, MAX_SENTENCE_CHARS);
+        }
+    }
+    for note in &mut story.notes {
+        cut_text(note, MAX_SENTENCE_CHARS);
+    }
+    for history in &mut story.nodes {
+        shorten_name(&mut history.name);
+        for (_, description) in &mut history.descriptions {
+            shorten_name(description);
+        }
+    }
+}
+
 fn shorten_explanation(explanation: &mut Explanation) {
+    if let Some(story) = &mut explanation.story {
+        shorten_story(story);
+    }
+    if let Some(defect) = &mut explanation.defect {
+        cut_text(defect, MAX_SENTENCE_CHARS);
+    }
     explanation.node_names.limit(MAX_NAME_CHARS);
     let Explanation {
         sentence,

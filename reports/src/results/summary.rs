@@ -3,6 +3,8 @@
 use crate::doubts::{InconclusiveRun, PlannedChanges};
 use crate::explanation::{Explanation, NodeNames};
 use crate::failure::Investigation;
+use crate::results::distribution::Distributions;
+use crate::story::Story;
 use crate::{KeptRun, RunRecord, ScenarioInfo, format_count};
 use interregnum_sim::campaign::Seeds;
 use interregnum_sim::check::PropertyKind;
@@ -15,6 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use sums::{add_counts, add_property};
 
 mod part_seeds;
+mod stories;
 mod sums;
 
 pub(crate) use part_seeds::PartSeeds;
@@ -97,6 +100,18 @@ pub struct ScenarioSummary {
     /// The names of the nodes, if they have kinds.
     #[serde(default, skip_serializing_if = "NodeNames::is_empty")]
     pub(crate) node_names: NodeNames,
+    /// The ids of the properties that belong to lower layers of the system.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) lower_properties: Vec<String>,
+    /// The distributions of the measures, if there are several seeds.
+    #[serde(default, skip_serializing_if = "Distributions::is_empty")]
+    pub(crate) distributions: Distributions,
+    /// The run with the worst value of the first measure, if a report shows it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) worst: Option<Box<KeptRun>>,
+    /// The story of that run, or of the only one, unless it has violated a property.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) story: Option<Story>,
 }
 
 /// The number of runs with a certain caveat.
@@ -181,6 +196,10 @@ impl ScenarioSummary {
             live: false,
             requires_sometimes: false,
             node_names: NodeNames::default(),
+            lower_properties: Vec::new(),
+            distributions: Distributions::default(),
+            worst: None,
+            story: None,
         }
     }
 

@@ -305,6 +305,8 @@ impl<'s> System<'s> {
             let sound = scenarios.iter().filter(|summary| !summary.expects_failure());
             let mut properties = combine_properties(sound.flat_map(|summary| &summary.properties));
             sort_by_number(&mut properties, |sum| &sum.total.id);
+            let lower_ids = scenarios.first().map_or(&[][..], |summary| &summary.lower_properties);
+            properties.sort_by_key(|sum| lower_ids.contains(&sum.total.id));
             Self { name, scenarios, properties, effects, probes, lists_probes }
         });
         systems.collect()

@@ -10,22 +10,45 @@ use interregnum_sim::run::outcome::PropertyOutcome;
 
 /// Returns the invariants, the liveness properties and the faults of a scenario.
 pub(crate) fn of_scenario(summary: &ScenarioSummary) -> [Section; 3] {
-    let [invariants, liveness] = properties(summary.properties.iter().map(|sum| &sum.total));
-    let mut sums: Vec<_> = summary.properties.iter().collect();
-    sort_by_number(&mut sums, |sum| &sum.total.id);
-    let idle = sums.iter().filter(|sum| sum.total.verdict == Finding::NotExercised);
-    let idle = idle.map(|sum| format!("{} ({})", sum.total.id, sum.total.name));
-    let without_effect = summary.faults.iter().filter(|(_, sum)| sum.offered > 0 && sum.bit == 0);
-    let idle = idle.chain(without_effect.map(|(kind, _)| format!("fault {kind} (had no effect)")));
-    let caveats = summary
-        .caveat_lines()
-        .map(|line| Text::toned(Tone::Doubtful, format!("Not fully judged: {line}")));
-    let notes = listed(Tone::Untested, "Not exercised", idle).into_iter().chain(caveats);
-    [
-        invariants,
-        liveness,
-        faults(summary.faults.iter().map(|(kind, sum)| (&**kind, *sum))).with_notes(notes),
-    ]
+    let [invariants, liveness] = properties(own_first(summary).into_iter());
+    let kinds = summary.faults.iter().map(|(kind, sum)| (&**kind, *sum));
+    [invariants, liveness, faults(kinds).with_notes(untested(summary, usize::MAX))]
+}
+
+/// Returns the system's own properties, and then those of its lower layers.
+fn own_first(summary: &ScenarioSummary) -> Vec<&PropertyOutcome> {
+    let mut all = Vec::from_iter(summary.properties.iter().map(|sum| &sum.total));
+    sort_by_number(&mut all, |property| &property.id);
+    all.sort_by_key(|property| summary.lower_properties.contains(&property.id));
+    all
+}
+
+/// Returns the sentences about what the runs have not tested. If more than `max_named` properties were not exercised, only their
+/// ids are given.
+pub(crate) fn untested(summary: &ScenarioSummary, max_named: usize) -> Vec<Text> {
+    let mut idle = own_first(summary);
+    idle.retain(|property| property.verdict == Finding::NotExercised);
+    let mut items = Vec::new();
+    for PropertyOutcome { id, name, .. } in &idle {
+        let has_name = idle.len() <= max_named && id != name;
+        items.push(if has_name { format!("{id} ({name})") } else { id.clone() });
+    }
+    for (kind, _) in summary.faults.iter().filter(|(_, sum)| sum.offered > 0 && sum.bit == 0) {
+        items.push(format!("fault {kind} (had no effect)"));
+    }
+    let mut notes = Vec::from_iter(listed(Tone::Untested, "Not exercised", items.into_iter()));
+    let mut unjudged = own_first(summary);
+    unjudged.retain(|property| property.verdict == Finding::NotJudged);
+    let ids = unjudged.into_iter().map(|property| property.id.clone());
+    notes.extend(listed(
+        Tone::Untested,
+        "Not judged, because faults went beyond the system's limits",
+        ids,
+    ));
+    for line in summary.caveat_lines() {
+        notes.push(Text::toned(Tone::Doubtful, format!("Not fully judged: {line}")));
+    }
+    notes
 }
 
 /// Takes properties whose ids are sorted as text, with `SI10` before `SI2`. Among neighbours with the same prefix, a stable

@@ -128,6 +128,19 @@ impl<'r> Comparison<'r> {
     /// # Errors
     /// Fails if a system cannot run under these faults.
     pub fn run_and_judge(&self, seed: u64) -> Result<Vec<(Measurements, Judgement)>, UnfitSystem> {
+        self.run_and_show(seed, &mut |_, _| {})
+    }
+
+    /// Like [`Self::run_and_judge`]. `show` gets the number and the outcome of each entry.
+    ///
+    /// # Errors
+    /// Fails if a system cannot run under these faults.
+    #[doc(hidden)]
+    pub fn run_and_show(
+        &self,
+        seed: u64,
+        show: &mut dyn FnMut(usize, &Outcome),
+    ) -> Result<Vec<(Measurements, Judgement)>, UnfitSystem> {
         let first = &self.entries[0].scenario;
         // The first scenario, with the faults that this seed chooses in its list.
         let conditions = self.fault_source.explicit(seed).unwrap_or_else(|| first.clone());
@@ -138,6 +151,7 @@ impl<'r> Comparison<'r> {
             scenario.set_delay_table(conditions.delay_table());
             let left_out_faults = remove_impossible_faults(&mut scenario, entry.system);
             let outcome = prepare(entry, number, &scenario)?.run(seed);
+            show(number, &outcome);
             let mut measured = Measurements::of(&outcome);
             let judgement = judge(&scenario, &outcome);
             for fault in left_out_faults {

@@ -126,6 +126,12 @@ pub trait Check<M: Machine>: Send {
         Vec::new()
     }
 
+    /// Returns the number of times that the rules of a planted bug have deviated so far. A trace asks after each event.
+    #[doc(hidden)]
+    fn deviation_count(&self) -> u64 {
+        0
+    }
+
     /// Returns the holders of a role over time, for systems in which one process at a time holds a role.
     fn lanes(&self) -> Vec<RoleLane> {
         Vec::new()

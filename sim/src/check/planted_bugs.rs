@@ -365,8 +365,11 @@ impl<M: Machine> Check<M> for DeviationCounter<M> {
         if self.counters.is_empty() {
             return Vec::new();
         }
-        let counts = self.counters.iter().map(|counter| counter.load(Ordering::Relaxed));
-        vec![(DEVIATIONS, counts.sum())]
+        vec![(DEVIATIONS, self.deviation_count())]
+    }
+
+    fn deviation_count(&self) -> u64 {
+        self.counters.iter().map(|counter| counter.load(Ordering::Relaxed)).sum()
     }
 }
 

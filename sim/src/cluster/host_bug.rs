@@ -73,7 +73,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Returns the number of times that `has_bug` was true for a machine.
-    pub(crate) fn bug_count(&self) -> u64 {
+    fn bug_count(&self) -> u64 {
         self.planted_bug.map_or(0, |(_, count)| count)
     }
 

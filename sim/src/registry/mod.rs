@@ -31,7 +31,7 @@ use crate::run::monitor::{Cancelled, Monitor};
 use crate::run::outcome::Outcome;
 use crate::run::trace::Recorder;
 use crate::scenario::{ChaosKind, Mistake, Scenario};
-use crate::system::{Recommendation, RunTotals, TimingFigure};
+use crate::system::{Measure, Recommendation, RunTotals, TimingFigure};
 use live::LiveScenario;
 use schemars::Schema;
 use serde_json::Value;
@@ -132,6 +132,16 @@ pub trait AnySystem: Send + Sync {
 
     /// Returns every property that the system may check, with any settings.
     fn properties(&self) -> Vec<Property>;
+
+    /// Returns those of the properties that belong to the layers on which the system is built.
+    fn lower_properties(&self) -> Vec<Property> {
+        Vec::new()
+    }
+
+    /// Returns [`System::measures`](crate::system::System::measures) of one run.
+    fn measures(&self, run: RunTotals<'_>) -> Vec<Measure> {
+        Vec::new()
+    }
 
     /// Returns the names of the system's own counters, for use in `expect.at_least`.
     fn counters(&self) -> &'static [&'static str];

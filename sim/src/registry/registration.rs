@@ -8,7 +8,7 @@ use crate::registry::{AnySystem, PreparedScenario, limits, validation};
 use crate::run::configured_system::WithSetup;
 use crate::run::outcome::Outcome;
 use crate::scenario::{Members, Mistake, Scenario, SeamTrigger, decode_settings};
-use crate::system::{ExplorableSystem, Setup, System, means_processes};
+use crate::system::{ExplorableSystem, Measure, RunTotals, Setup, System, means_processes};
 use interregnum_core::SharesDisks;
 use interregnum_core::encoded::EncodableMachine;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -207,6 +207,14 @@ impl<S: System> AnySystem for Registration<S> {
 
     fn properties(&self) -> Vec<Property> {
         self.system.properties()
+    }
+
+    fn lower_properties(&self) -> Vec<Property> {
+        self.system.lower_properties()
+    }
+
+    fn measures(&self, run: RunTotals<'_>) -> Vec<Measure> {
+        self.system.measures(run)
     }
 
     fn counters(&self) -> &'static [&'static str] {

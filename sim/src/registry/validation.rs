@@ -206,15 +206,22 @@ pub(crate) fn remove_impossible_faults(
     scenario: &mut Scenario,
     system: &dyn AnySystem,
 ) -> Vec<Fault> {
-    let faults = std::mem::take(&mut scenario.faults);
-    let mut checker = new_checker(scenario, Some(system));
-    let (possible, removed) = faults.into_iter().partition(|fault| {
-        checker.mistakes.clear();
-        checker.check_fault("faults", fault);
-        checker.mistakes.is_empty()
-    });
-    scenario.faults = possible;
-    removed
+    let mut removed = Vec::new();
+    // A fault can aim at the nodes of another one, and then becomes impossible with it.
+    loop {
+        let mut checker = new_checker(scenario, Some(system));
+        let (possible, impossible): (Vec<_>, Vec<_>) =
+            scenario.faults.iter().cloned().partition(|fault| {
+                checker.mistakes.clear();
+                checker.check_fault("faults", fault);
+                checker.mistakes.is_empty()
+            });
+        if impossible.is_empty() {
+            return removed;
+        }
+        scenario.faults = possible;
+        removed.extend(impossible);
+    }
 }
 
 fn new_checker<'s>(scenario: &'s Scenario, system: Option<&dyn AnySystem>) -> ScenarioChecker<'s> {

@@ -21,6 +21,7 @@ use crate::scenario::{ChaosKind, ExpectedResult, Members, Mistake, join_mistakes
 use crate::system::{EndOfClaims, System};
 use interregnum_core::{FingerprintHasher, Machine, Span};
 use std::collections::BTreeMap;
+use std::sync::PoisonError;
 
 impl<S: System> Run<'_, S> {
     /// Ends the trace and the observation of the run, and returns its results.
@@ -29,7 +30,16 @@ impl<S: System> Run<'_, S> {
         let now = self.timeline.time();
         let seen = self.timeline.observers.take_observations(now);
         if let Some(mut tracer) = self.timeline.observers.tracer.take() {
+            tracer.report_bug(self.timeline.observers.deviation_count(&self.cluster));
             tracer.end(&self.cluster, now, self.view().begun_faults());
+        }
+        if let Some(mut chronicle) = self.timeline.observers.chronicle.take()
+            && let Some(slot) = self.monitor.chronicle_slot()
+        {
+            chronicle.seed = self.seed;
+            chronicle.faults = self.view().begun_faults();
+            chronicle.leaders = seen.highlights.leader_lane();
+            *slot.lock().unwrap_or_else(PoisonError::into_inner) = Some(chronicle);
         }
         self.view().outcome(observed, seen)
     }

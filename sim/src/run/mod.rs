@@ -7,7 +7,7 @@
 //! | `faults` | begins, aims, ends and describes the planned faults |
 //! | `operator` | changes the members |
 //! | `calm_phase` | ends the faults and heals enough nodes, so that liveness can be judged |
-//! | `observers`, `service`, `slow_faults`, `latency`, `highlights`, `trace`, `activities` | observe the events |
+//! | `observers`, `service`, `slow_faults`, `latency`, `highlights`, `chronicle`, `trace`, `activities` | observe the events |
 //! | `conclude`, `leader_counts`, `outcome` | make the outcome |
 //! | `verdict` | judges the outcome |
 //! | `traced`, `stored_text` | hold the facts of a trace, and read facts from stored results |
@@ -18,6 +18,7 @@
 
 mod activities;
 mod calm_phase;
+pub(crate) mod chronicle;
 pub(crate) mod conclude;
 pub(crate) mod configured_system;
 pub(crate) mod faults;
@@ -71,7 +72,7 @@ use crate::system::{
 use calm_phase::CalmObstacle;
 use configured_system::WithSetup;
 use faults::FaultState;
-use interregnum_core::{LocalTime, NodeId, Span};
+use interregnum_core::{LocalTime, NodeId, NodeSet, Span};
 use operator::Operator;
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -264,6 +265,9 @@ impl<'r, S: System> Run<'r, S> {
         observers.report.excused = plan.excused_properties(&configured);
         observers.ends_claims = S::ends_claims;
         observers.parts = system.parts();
+        if monitor.chronicle_slot().is_some() {
+            observers.keep_chronicle(system.storyteller(), NodeSet::first(node_count));
+        }
         let mut timeline =
             Timeline::new(seed, &cluster, client_count, &plan.network, &scenario.disks, observers);
         timeline.follow_delay_table(scenario, node_count);
@@ -509,10 +513,22 @@ impl<'r, S: System> Run<'r, S> {
             ScheduledEvent::FaultBegins(fault_index) => self.begin_fault(fault_index),
             ScheduledEvent::FaultEnds(fault_index) => self.end_fault(fault_index),
             ScheduledEvent::ChangeRepeats(index) => self.repeat_change(index),
-            ScheduledEvent::Calm => self.begin_calm_phase(),
+            ScheduledEvent::Calm => {
+                self.begin_calm_phase();
+                self.show_links();
+            }
             ScheduledEvent::End => self.postpone(event),
             ScheduledEvent::Reseed => self.reseed(),
             ScheduledEvent::AwaitPrograms => self.await_programs(),
+        }
+    }
+
+    /// Shows the links to the observers after a fault may have changed them. No event tells which links are cut.
+    #[cold]
+    fn show_links(&mut self) {
+        let view = self.timeline.view(&self.cluster);
+        if let Some(chronicle) = &mut self.timeline.observers.chronicle {
+            chronicle.follow_links(view);
         }
     }
 

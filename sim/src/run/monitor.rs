@@ -1,6 +1,8 @@
 //! Defines how callers watch and cancel runs.
 
+use crate::run::chronicle::Chronicle;
 use crate::run::outcome::Outcome;
+use std::sync::Mutex;
 
 /// Watches and cancels runs. Its methods are called from any thread of the pool.
 pub trait Monitor: Sync {
@@ -18,6 +20,12 @@ pub trait Monitor: Sync {
 
     /// Shows a line about the progress of long work.
     fn show_progress(&self, _line: &str) {}
+
+    /// Returns a place if each run must keep a chronicle, and leave it there.
+    #[doc(hidden)]
+    fn chronicle_slot(&self) -> Option<&Mutex<Option<Chronicle>>> {
+        None
+    }
 }
 
 /// A monitor that cancels nothing and ignores outcomes.

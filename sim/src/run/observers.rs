@@ -1,5 +1,5 @@
-//! Passes each event of a run to everything that observes it: the fingerprint, the checks, the counts, the time line
-//! and the trace.
+//! Passes each event of a run to everything that observes it: the fingerprint, the checks, the counts, the time line,
+//! the chronicle and the trace.
 
 use crate::check::assertions::AssertionCounts;
 use crate::check::{Check, Failure, Remark, Report, View};
@@ -8,12 +8,13 @@ use crate::cluster::CrashedStep;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Client, Event, EventKind, EventKinds, positions_by_kind};
 use crate::cluster::{Cluster, ReachedAssertion, TraceMark};
+use crate::run::chronicle::{Chronicle, Entry};
 use crate::run::highlights::Highlights;
 use crate::run::latency::{Answer, CALL_KINDS, Latency, LatencyWatch};
 use crate::run::service::{ClientService, ServiceTracker};
-use crate::run::trace::{Tracer, describe_fault_start};
-use crate::system::EndOfClaims;
-use interregnum_core::{Fingerprint, FingerprintHasher, Machine, ProcessId};
+use crate::run::trace::{Meaning, Tracer, describe_fault_start};
+use crate::system::{EndOfClaims, Moments, Storyteller, Wording};
+use interregnum_core::{Fingerprint, FingerprintHasher, Machine, NodeSet, ProcessId};
 use litemap::LiteMap;
 use std::collections::BTreeMap;
 use std::mem::take;
@@ -74,6 +75,11 @@ pub(crate) struct Observers<'r, M: Machine> {
     /// The meaning of the next answer for its client.
     pub(crate) answer: Answer,
     pub(super) tracer: Option<Tracer<'r, M>>,
+    pub(super) chronicle: Option<Chronicle>,
+    /// `None` without a chronicle.
+    storyteller: Option<Box<dyn Storyteller<M>>>,
+    /// True with a trace or a chronicle.
+    sees_all: bool,
     /// True while the operator stops removed nodes. Their events are those of power failures.
     pub(super) is_switching_off: bool,
     /// The name for people of the fault that begins or ends. Its event may have the name of another kind.
@@ -142,13 +148,28 @@ impl<'r, M: Machine> Observers<'r, M> {
             waits: LatencyWatch::default(),
             service: ServiceTracker::new(None),
             answer: Answer::Serves,
+            sees_all: tracer.is_some(),
             tracer,
+            chronicle: None,
+            storyteller: None,
             is_switching_off: false,
             fault_name: None,
             latest_mark: TraceMark::default(),
             next_cause: TraceMark::default(),
             parts: &[],
         }
+    }
+
+    pub(super) fn keep_chronicle(
+        &mut self,
+        storyteller: Option<Box<dyn Storyteller<M>>>,
+        nodes: NodeSet,
+    ) {
+        self.chronicle = Some(Chronicle::new(self.parts, nodes));
+        self.watched_kinds = EventKinds::of(EventKind::ALL);
+        self.watches_steps |= storyteller.is_some();
+        self.sees_all = true;
+        self.storyteller = storyteller;
     }
 
     /// Returns the number of events of this kind.
@@ -184,7 +205,7 @@ impl<'r, M: Machine> Observers<'r, M> {
         }
         // Only this copy needs a place in memory, so an event that nothing watches is never stored.
         let event = &{ *event };
-        if NOTABLE_KINDS.contains(kind) || self.tracer.is_some() {
+        if NOTABLE_KINDS.contains(kind) || self.sees_all {
             self.see_notable(cluster, now, event);
         }
         if CALL_KINDS.contains(kind) {
@@ -234,8 +255,17 @@ impl<'r, M: Machine> Observers<'r, M> {
         process: ProcessId,
         due_at: &dyn Fn(usize, usize) -> Option<TrueTime>,
     ) {
+        let deviation_count = if self.tracer.is_some() { self.deviation_count(cluster) } else { 0 };
         if let Some(tracer) = &mut self.tracer {
+            tracer.report_bug(deviation_count);
             tracer.end_step(View::new(cluster, now), (cluster, process), due_at);
+        }
+        if let Some(storyteller) = &mut self.storyteller
+            && let Some(chronicle) = &mut self.chronicle
+        {
+            let mut moments = Moments::default();
+            storyteller.after_step(process, View::new(cluster, now), &mut moments);
+            chronicle.add_moments(now, moments);
         }
         self.show_to_step_watchers(cluster, now, |check, view, report| {
             check.after_step(process, view, report)
@@ -345,6 +375,36 @@ impl<'r, M: Machine> Observers<'r, M> {
         };
         self.trace(cluster, now, event);
         self.add_highlight(now, event);
+        self.add_to_chronicle(cluster, now, event);
+    }
+
+    fn add_to_chronicle(&mut self, cluster: &Cluster<M>, now: TrueTime, event: &Event<'_, M>) {
+        let Some(chronicle) = &mut self.chronicle else { return };
+        let changes_process = chronicle.follow_processes(now, event, self.is_switching_off);
+        if let Some(storyteller) = &mut self.storyteller {
+            let mut moments = Moments::default();
+            storyteller.observe(event, View::new(cluster, now), &mut moments);
+            let changes_faults = matches!(
+                event.kind(),
+                EventKind::FaultBegan | EventKind::FaultEnded | EventKind::Calm
+            );
+            if chronicle.add_moments(now, moments) || changes_process || changes_faults {
+                chronicle.describe_nodes(now, &**storyteller);
+            }
+        } else if let Event::Fact { process, fact } = event
+            && !cluster.program_nodes.contains(process.node)
+        {
+            chronicle.add_claim(now, *process, fact);
+        }
+    }
+
+    /// Returns the number of times that the planted bug has acted so far.
+    pub(super) fn deviation_count(&self, cluster: &Cluster<M>) -> u64 {
+        let mut count = cluster.deviation_count().unwrap_or(0);
+        for check in &self.checks {
+            count += check.deviation_count();
+        }
+        count
     }
 
     /// Lets every check judge its liveness properties, and report the failure that it has held back, at the end of the
@@ -395,6 +455,15 @@ impl<'r, M: Machine> Observers<'r, M> {
         }
         let highlights: Vec<_> = self.report.take_highlights(now).collect();
         for highlight in highlights {
+            if let Some(chronicle) = &mut self.chronicle {
+                // Those of a node are changes of leaders, which the lanes tell.
+                if highlight.node.is_none() {
+                    chronicle.add(now, Entry::Told(highlight.what.clone()));
+                }
+                if let Some(storyteller) = &self.storyteller {
+                    chronicle.describe_nodes(now, &**storyteller);
+                }
+            }
             self.highlights.keep(highlight);
         }
         if let Some(failure) = self.report.failure.take() {
@@ -503,13 +572,19 @@ impl<'r, M: Machine> Observers<'r, M> {
     }
 
     fn trace(&mut self, cluster: &Cluster<M>, now: TrueTime, event: &Event<'_, M>) {
-        let event_number = self.delivered_count();
-        if let Some(tracer) = &mut self.tracer {
-            let position = (event_number, now, self.fingerprint_hasher.fingerprint());
-            let cause = take(&mut self.next_cause);
-            tracer.see(position, cause, cluster, event, self.is_switching_off);
-            self.latest_mark = tracer.latest_mark();
+        if self.tracer.is_none() {
+            return;
         }
+        let event_number = self.delivered_count();
+        let deviation_count = self.deviation_count(cluster);
+        let Some(tracer) = &mut self.tracer else { return };
+        let position = (event_number, now, self.fingerprint_hasher.fingerprint());
+        let cause = take(&mut self.next_cause);
+        let wording = || self.storyteller.as_ref().map_or(Wording::Plain, |it| it.wording(event));
+        let meaning = Meaning { is_switching_off: self.is_switching_off, wording: &wording };
+        tracer.report_bug(deviation_count);
+        tracer.see(position, cause, cluster, event, meaning);
+        self.latest_mark = tracer.latest_mark();
     }
 }
 

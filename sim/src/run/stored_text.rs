@@ -10,10 +10,11 @@ pub use violation::{QuotedLine, Statement};
 use super::outcome::{Caveat, Outcome, PropertyOutcome, TraceLine, Violation};
 use super::traced::{Detail, TracedEvent};
 use crate::check::assertions::SOMETIMES;
-use crate::check::{Curve, Finding, HolderTerm, Property};
+use crate::check::{Curve, Finding, HighlightKind, HolderTerm, Property, RoleLane};
 use crate::cluster::call_id;
 use crate::cluster::event::{Client, CrashCause, DiskResult, DropCause, EventKind};
 use crate::scenario::Mistake;
+use crate::system::Wording;
 use std::fmt;
 
 /// Returns the node of a process: 3 for `n3` and for `n3/p1`.
@@ -75,6 +76,26 @@ impl HolderTerm {
     #[must_use]
     pub fn short_name(&self) -> &str {
         self.who.rsplit(", ").next().unwrap_or_default()
+    }
+
+    /// Returns the holder, and the detail that distinguishes this term: `n1/p2` and `e7` for `n1/p2, e7`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn holder_and_detail(&self) -> (&str, Option<&str>) {
+        match self.who.split_once(", ") {
+            // The holder may be a set of nodes.
+            Some((holder, detail)) if !holder.starts_with('{') => (holder, Some(detail)),
+            _ => (&self.who, None),
+        }
+    }
+}
+
+impl RoleLane {
+    /// Returns true if the holders of the lane are leaders.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_leaders(&self) -> bool {
+        self.verb == "led"
     }
 }
 
@@ -197,6 +218,18 @@ impl Outcome {
     #[must_use]
     pub fn ended_before(&self, fault: usize) -> bool {
         self.untested().any(|part| part == Untested::Fault { index: fault, reason: AFTER_THE_END })
+    }
+
+    /// Returns the lanes of the system's own roles, without those of its lower layers.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn own_lanes(&self) -> Vec<&RoleLane> {
+        let mut lanes = Vec::from_iter(&self.lanes);
+        for highlight in self.highlights.iter().filter(|it| it.kind == HighlightKind::Below) {
+            let name = highlight.what.split_once(": ").map(|(name, _)| name);
+            lanes.retain(|lane| Some(&*lane.name) != name);
+        }
+        lanes
     }
 
     /// Returns the rows of the time line with their points. They are stored as the last `curves`.
@@ -330,6 +363,8 @@ impl TracedEvent {
             has_bug: false,
             notes: Vec::new(),
             retold: None,
+            wording: Wording::Plain,
+            clock: None,
             activities: Vec::new(),
             is_hidden: false,
         })

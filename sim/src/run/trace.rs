@@ -14,6 +14,7 @@ use crate::run::outcome::TraceLine;
 use crate::run::plan::CALM_FAULT;
 use crate::run::traced::{Detail, PowerFailure, TracedEvent, TracedFault};
 use crate::scenario::Members;
+use crate::system::Wording;
 use interregnum_core::{
     Activity, CallId, Fingerprint, Machine, NodeId, NodeSet, ProcessId, Span, Volume, WaitingTask,
 };
@@ -53,7 +54,7 @@ pub trait Recorder: Send {
         self.take(event.text);
     }
 
-    /// Learns that `has_bug` was true after this line.
+    /// Learns that the planted bug has acted after this line.
     fn take_bug(&mut self, line: u64) {}
 
     /// Takes the words that a machine has noted after this line.
@@ -133,6 +134,15 @@ const MAX_ORIGINS: usize = 1 << 16;
 /// If a message, notice, call or answer took at least this long, its line says when it was sent. A recording may lack the sending.
 const LONG_DELAY: Span = Span::secs(1);
 
+/// What the observers know about an event, beyond its fields.
+#[derive(Clone, Copy)]
+pub(crate) struct Meaning<'m> {
+    /// True if a crash is the operator's work.
+    pub(crate) is_switching_off: bool,
+    /// Called only if the recorder wants the line.
+    pub(crate) wording: &'m dyn Fn() -> Wording,
+}
+
 /// Writes trace lines for a recorder.
 pub(crate) struct Tracer<'r, M: Machine> {
     pub(crate) recorder: &'r mut dyn Recorder,
@@ -141,6 +151,7 @@ pub(crate) struct Tracer<'r, M: Machine> {
     /// The lines that the recorder has got in earlier attempts at this run.
     known_line_count: u64,
     bug_count: u64,
+    lines_of_ended_steps: u64,
     origins: Origins,
     held: HeldActivities,
     /// The last state of each process that a line contained, and the number of this line.
@@ -168,6 +179,7 @@ impl<'r, M: Machine> Tracer<'r, M> {
             line_count: 0,
             known_line_count: TRACED_LINES.get(),
             bug_count: 0,
+            lines_of_ended_steps: 0,
             origins: Origins::default(),
             held: HeldActivities::default(),
             shown_states: LiteMap::new_vec(),
@@ -186,14 +198,14 @@ impl<'r, M: Machine> Tracer<'r, M> {
         marked_cause: TraceMark,
         cluster: &Cluster<M>,
         event: &Event<'_, M>,
-        is_switching_off: bool,
+        meaning: Meaning<'_>,
     ) {
         let Some(process) = event.process() else {
-            return self.add_line(position, marked_cause, cluster, event, is_switching_off);
+            return self.add_line(position, marked_cause, cluster, event, meaning);
         };
         let Released { before, after } = self.held.release_at(process, event.kind());
         self.pass_on(position.1, process, before);
-        self.add_line(position, marked_cause, cluster, event, is_switching_off);
+        self.add_line(position, marked_cause, cluster, event, meaning);
         self.pass_on(position.1, process, after);
     }
 
@@ -217,9 +229,8 @@ impl<'r, M: Machine> Tracer<'r, M> {
         TraceMark(marked_cause): TraceMark,
         cluster: &Cluster<M>,
         event: &Event<'_, M>,
-        is_switching_off: bool,
+        meaning: Meaning<'_>,
     ) {
-        self.report_bug(cluster);
         let line_number = self.line_count;
         self.line_count += 1;
         let marked_cause = marked_cause.map(|line_count| u64::from(line_count.get() - 1));
@@ -240,7 +251,7 @@ impl<'r, M: Machine> Tracer<'r, M> {
         let wants_states = self.recorder.wants_states();
         let state = if wants_states { self.update_shown_state(cluster, now, event) } else { None };
         let (detail, value) = match event {
-            Event::Crashed { .. } if is_switching_off => {
+            Event::Crashed { .. } if meaning.is_switching_off => {
                 (Some(Detail::SwitchedOff), "SwitchedOff".to_owned())
             }
             _ => (detail(event), describe_event(event)),
@@ -267,6 +278,8 @@ impl<'r, M: Machine> Tracer<'r, M> {
         let kind = event.kind();
         let value = prefix.len()..prefix.len() + value.len();
         let sent_at_ns = sent_at.map(|at| at.0);
+        // A machine can send a message to a node that does not exist.
+        let known_process = event.process().filter(|it| cluster.process_index(*it).is_some());
         self.recorder.take_event(TracedEvent {
             text,
             kind,
@@ -275,6 +288,8 @@ impl<'r, M: Machine> Tracer<'r, M> {
             has_bug: false,
             notes: Vec::new(),
             retold: None,
+            wording: (meaning.wording)(),
+            clock: known_process.map(|it| View::new(cluster, now).local_time(it.node)),
             activities: Vec::new(),
             is_hidden: self.recorder.wants_activities() && is_below_programs(cluster, event),
             value,
@@ -288,14 +303,16 @@ impl<'r, M: Machine> Tracer<'r, M> {
         }
     }
 
-    fn report_bug(&mut self, cluster: &Cluster<M>) {
-        if std::mem::replace(&mut self.bug_count, cluster.bug_count()) < self.bug_count {
+    /// Marks the latest line if the planted bug has acted since the last call. `count` is the number of all its acts. A bug of
+    /// the operator acts between steps, and marks none.
+    pub(crate) fn report_bug(&mut self, count: u64) {
+        let has_acted = std::mem::replace(&mut self.bug_count, count) < count;
+        if has_acted && self.line_count > self.lines_of_ended_steps {
             self.recorder.take_bug(self.line_count.saturating_sub(1));
         }
     }
 
     pub(crate) fn end(&mut self, cluster: &Cluster<M>, now: TrueTime, faults: Vec<TracedFault>) {
-        self.report_bug(cluster);
         self.recorder.take_faults(faults);
         if self.recorder.wants_waiting_tasks() {
             let view = View::new(cluster, now);
@@ -315,6 +332,7 @@ impl<'r, M: Machine> Tracer<'r, M> {
         (cluster, process): (&Cluster<M>, ProcessId),
         due_at: &dyn Fn(usize, usize) -> Option<TrueTime>,
     ) {
+        self.lines_of_ended_steps = self.line_count;
         let Some(process_index) = cluster.process_index(process) else { return };
         if !cluster.process_at(process_index).is_paused() {
             let held = self.held.release_all(process);

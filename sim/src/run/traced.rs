@@ -4,7 +4,8 @@ use super::LostChange;
 use super::outcome::TraceLine;
 use crate::cluster::event::{CrashCause, DiskResult, DropCause, EventKind};
 use crate::scenario::{Fault, MemberChange};
-use interregnum_core::{Activity, CallId, NodeId, NodeSet};
+use crate::system::Wording;
+use interregnum_core::{Activity, CallId, LocalTime, NodeId, NodeSet};
 use std::ops::{Deref, Range};
 
 pub use interregnum_files::{Level, Loss, Rule};
@@ -24,12 +25,16 @@ pub struct TracedEvent {
     pub detail: Option<Detail>,
     /// For an arrival, the time of its sending. A stored line has none.
     pub sent_at_ns: Option<u64>,
-    /// True if `has_bug` was true between this event and the next.
+    /// True if the planted bug has acted between this event and the next.
     pub has_bug: bool,
     /// What the machine has noted between this event and the next.
     pub notes: Vec<String>,
     /// The machine's own words for the whole step.
     pub retold: Option<String>,
+    /// The way in which the system's storyteller shows the value.
+    pub wording: Wording,
+    /// The reading of the node's monotonic clock. A stored line has none.
+    pub clock: Option<LocalTime>,
     /// What the program has seen and done between this event and its next one.
     pub activities: Vec<TracedActivity>,
     /// True for a packet, a sector or a timer of a program. Its activities tell what that means.

@@ -15,6 +15,7 @@ mod node_kind;
 mod random_settings;
 mod retrying_clients;
 mod slowness;
+mod storyteller;
 mod tuning;
 mod workload;
 
@@ -40,7 +41,8 @@ use serde_json::Value;
 pub use slowness::{ServiceObstacle, SlowService, Slowness};
 use std::fmt::Debug;
 use std::sync::Arc;
-pub use tuning::{Recommendation, RunTotals, TimingFigure};
+pub use storyteller::{Moments, Storyteller, Wording};
+pub use tuning::{Measure, MeasureUnit, Recommendation, RunTotals, TimingFigure};
 pub use workload::*;
 
 /// The type of [`System::seam`].
@@ -88,6 +90,8 @@ pub struct EndOfClaims {
 ///   [`max_repeated_runs`](Self::max_repeated_runs), [`wall_clock_start`](Self::wall_clock_start).
 /// - **Names in scenarios and reports:** [`system_id`](Self::system_id), [`counters`](Self::counters),
 ///   [`probes`](Self::probes), [`NOTATION`](Self::NOTATION), [`glance`](Self::glance).
+/// - **Stories and distributions:** [`storyteller`](Self::storyteller), [`lower_properties`](Self::lower_properties),
+///   [`measures`](Self::measures).
 #[expect(unused_variables, reason = "default methods name their parameters")]
 #[doc(alias = "test harness")]
 pub trait System: Send + Sync + 'static {
@@ -496,6 +500,23 @@ pub trait System: Send + Sync + 'static {
     /// Returns the state of a process in a few words, for readers of a trace.
     fn glance(process: &Self::Process) -> String {
         format!("{process:?}")
+    }
+
+    // Stories and distributions
+
+    /// Returns the system's own words for the story of a run. Without them, the story shows the facts that processes report.
+    fn storyteller(&self) -> Option<Box<dyn Storyteller<Self::Process>>> {
+        None
+    }
+
+    /// Returns the properties of the layers on which the system is built. Reports list them last.
+    fn lower_properties(&self) -> Vec<Property> {
+        Vec::new()
+    }
+
+    /// Returns the measures of one run, in place of its longest time without a leader.
+    fn measures(&self, run: RunTotals<'_>) -> Vec<Measure> {
+        Vec::new()
     }
 }
 

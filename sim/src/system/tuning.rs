@@ -1,6 +1,8 @@
-//! Measured and theoretical figures that help to choose a setting.
+//! Measured and theoretical figures that help to judge a system, or to choose a setting.
 
 use interregnum_core::Span;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// The combined counts of all runs with the same settings.
@@ -40,4 +42,37 @@ pub struct Recommendation {
     pub values: Vec<(&'static str, u64)>,
     /// The inputs and assumptions of the formulas, in whole sentences.
     pub assumed: String,
+}
+
+/// A value of one run. For many seeds, reports show its distribution.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Measure {
+    /// The title, such as `Lost steps`.
+    pub title: &'static str,
+    /// The meaning of the value.
+    pub unit: MeasureUnit,
+    /// The value.
+    pub value: u64,
+}
+
+/// The units of measures.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum MeasureUnit {
+    /// Nanoseconds. A longer time is worse.
+    Ns,
+    /// A number of things. A higher number is worse.
+    Count,
+    /// A share in parts per million. A smaller share is worse.
+    Ppm,
+}
+
+impl Measure {
+    /// Creates a measure.
+    #[must_use]
+    pub const fn new(title: &'static str, unit: MeasureUnit, value: u64) -> Self {
+        Self { title, unit, value }
+    }
 }

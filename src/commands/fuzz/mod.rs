@@ -204,8 +204,10 @@ impl<'s> CampaignPlan<'s> {
             let own_seed = if number >= self.given_count { loaded.scenario.seed } else { None };
             let seeds = Seeds { first: own_seed.map_or(self.first_seed, |seed| seed.0), count: 0 };
             let case = self.program.scenario_info(path, loaded);
-            let summary = ScenarioSummary::new(case, &loaded.scenario, seeds)
-                .with_node_names(self.program.node_names(loaded));
+            let mut summary = ScenarioSummary::new(case, &loaded.scenario, seeds);
+            if let Some(system) = self.program.registry.find(&loaded.scenario.system) {
+                summary = summary.of_system(system);
+            }
             scenarios.push(summary.with_probes(&loaded.prepared.probes(), &scenarios));
         }
         CampaignResults {

@@ -6,8 +6,8 @@ use crate::io::Io;
 use crate::progress::{StatusLine, format_rate};
 use crate::signals::is_interrupted;
 use interregnum_reports::failure::Investigation;
-use interregnum_reports::format_number;
 use interregnum_reports::fuzz::CampaignResults;
+use interregnum_reports::{format_count, format_number, format_time};
 use interregnum_sim::run::monitor::Monitor;
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::scenario::Scenario;
@@ -97,14 +97,17 @@ impl CampaignStatus {
     fn status_line(&self, state: &CampaignResults) -> String {
         let seconds = self.started.elapsed().as_secs().max(1);
         let rate = format_rate(state.runs - self.earlier_runs, seconds);
-        let runs = match self.total_runs {
+        let mut runs = match self.total_runs {
             Some(total) => {
                 format!("{} of about {} runs", format_number(state.runs), format_number(total))
             }
-            None => {
-                format!("{} runs in {}s", format_number(state.runs), format_number(self.seconds()))
-            }
+            None => format_count(state.runs, "run"),
         };
+        if let Some(budget) = self.time_budget {
+            let left = budget.as_secs().saturating_sub(self.seconds());
+            runs =
+                format!("{} left, {runs}", format_time(left.max(1).saturating_mul(1_000_000_000)));
+        }
         // Many scenarios have the same system, and each of its properties counts once.
         let properties = state.scenarios.iter().flat_map(|summary| {
             summary.properties.iter().map(|sum| (&summary.case.system, &sum.total.id))
@@ -112,8 +115,8 @@ impl CampaignStatus {
         let property_count = properties.collect::<BTreeSet<_>>().len();
         let exercised = property_count.saturating_sub(state.never_exercised().len());
         format!(
-            "{runs}, {rate}/s, {} findings, {exercised} of {property_count} properties exercised, {} runs repeated",
-            state.findings.len(),
+            "{runs}, {rate}/s, {}, {exercised} of {property_count} properties exercised, {} repeated",
+            format_count(state.findings.len() as u64, "finding"),
             format_number(state.verified)
         )
     }

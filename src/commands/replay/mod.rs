@@ -5,7 +5,7 @@ mod inputs;
 mod nodes;
 mod trace_printer;
 
-use crate::args::{ReplayArgs, TraceFormat};
+use crate::args::{DEFAULT_SEED, ReplayArgs, TraceFormat, default_seed};
 use crate::exit::{CommandError, CommandResult, Exit};
 use crate::input;
 use crate::io::Io;
@@ -14,12 +14,14 @@ use crate::progress::RunProgress;
 use crate::version::Version;
 use interregnum_core::Fingerprint;
 use interregnum_reports::failure::Investigation;
+use interregnum_reports::internal::{detailed_explanation, hint_at_details, whole_story};
 use interregnum_reports::{
     KeptRun, RunRecord, ScenarioInfo, ScenarioSummary, format_number, format_time, terminal,
 };
 use interregnum_sim::campaign::audit::load_without_bug;
 use interregnum_sim::campaign::{Seeds, run_checked};
 use interregnum_sim::check::common::REPEATABLE;
+use interregnum_sim::internal::{Chronicle, Chronicler};
 use interregnum_sim::registry::LoadedScenario;
 use interregnum_sim::run::monitor::{Cancelled, Monitor};
 use interregnum_sim::run::outcome::Outcome;
@@ -44,8 +46,10 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> Comma
         io.print_error_lines(&reason);
         return Err(CommandError::PRINTED);
     }
-    let seed = args.seed.or(loaded.scenario.seed.map(|seed| seed.0));
-    let seed = seed.ok_or(format!("{path}: the file has no `seed`; name the run with --seed N"))?;
+    let seed = match args.seed.or(loaded.scenario.seed.map(|seed| seed.0)) {
+        Some(seed) => seed,
+        None => default_seed()?.unwrap_or(DEFAULT_SEED),
+    };
     let system = program.registry.find(&loaded.scenario.system).ok_or(CommandError::PRINTED)?;
     let nodes = Nodes::of(system, &loaded.scenario);
     let selected = nodes.select(&args.nodes)?;
@@ -54,7 +58,10 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> Comma
         progress: RunProgress::new(io, 1, args.quiet || !args.steps),
         is_output_unusable: AtomicBool::new(false),
     };
-    match trace_run(args, &loaded, seed, selected, &monitor, io) {
+    let chronicler = Chronicler::new(&monitor);
+    let result = trace_run(args, &loaded, seed, selected, (&monitor, &chronicler), io);
+    let chronicle = chronicler.into_chronicle();
+    match result {
         Ok(Ok(mut outcome)) => {
             // If the fingerprint differs from the expected one, the run is made twice more. If these two runs differ, the
             // system is not deterministic, and that is the failure to report.
@@ -65,7 +72,8 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> Comma
             {
                 outcome = checked;
             }
-            let exit = print_result(program, args, (&loaded, &outcome), &monitor.progress, io);
+            let run = (&loaded, &outcome, chronicle.as_ref());
+            let exit = print_result(program, args, run, &monitor.progress, io);
             cores::save(args, (&loaded, &outcome), wanted_cores, io)?;
             Ok(exit)
         }
@@ -98,14 +106,14 @@ fn trace_run(
     loaded: &LoadedScenario,
     seed: u64,
     nodes: SelectedNodes,
-    monitor: &ReplayMonitor,
+    (monitor, chronicler): (&ReplayMonitor, &Chronicler<'_>),
     io: &mut Io,
 ) -> TraceResult {
     if args.steps {
-        return catch_unwind(AssertUnwindSafe(|| loaded.prepared.run_until(seed, monitor)));
+        return catch_unwind(AssertUnwindSafe(|| loaded.prepared.run_until(seed, chronicler)));
     }
     let mut printer = TracePrinter::begin(args, nodes, io, &monitor.is_output_unusable);
-    let run = || loaded.prepared.trace_until(seed, &mut printer, monitor);
+    let run = || loaded.prepared.trace_until(seed, &mut printer, chronicler);
     let result = catch_unwind(AssertUnwindSafe(run));
     printer.end(result.as_ref().ok().and_then(|run| run.as_ref().ok()));
     result
@@ -179,7 +187,7 @@ fn reason_to_refuse(
 fn print_result(
     program: &Program,
     args: &ReplayArgs,
-    (loaded, outcome): (&LoadedScenario, &Outcome),
+    (loaded, outcome, chronicle): (&LoadedScenario, &Outcome, Option<&Chronicle>),
     progress: &RunProgress,
     io: &mut Io,
 ) -> Exit {
@@ -191,21 +199,24 @@ fn print_result(
         replay.push_str(SOUND_OPTION);
     }
     let record = RunRecord { case: &case, outcome, judgement: &judgement, replay: &replay };
-    let mut summary =
-        ScenarioSummary::new(case.clone(), &loaded.scenario, Seeds::one(outcome.seed))
-            .with_node_names(program.node_names(loaded));
-    summary.add_run(&record);
     let Some(system) = program.registry.find(&loaded.scenario.system) else {
         return Exit::Internal;
     };
+    let seeds = Seeds::one(outcome.seed);
+    let mut summary = ScenarioSummary::new(case.clone(), &loaded.scenario, seeds).of_system(system);
+    summary.add_run(&record);
+    if let Some(chronicle) = chronicle {
+        summary.tell_story(chronicle);
+    }
+    let style = io.style();
     let mut investigation = Investigation::new(system, &loaded.scenario, progress);
     investigation.effort = args.reduction.effort;
     if args.format == TraceFormat::Json {
         let _ = serde_json::to_writer(&mut *io, &ResultLine { run: &record });
         io.print("\n");
     } else if args.steps && outcome.violation.is_none() {
-        let verdict = judgement.verdict;
-        io.print(&format!("No property failed, so there are no steps to show. Omit --steps for the whole trace. Verdict: {verdict}\n"));
+        let print = if args.verbose { terminal::summary } else { whole_story };
+        io.print(&print(style, &summary));
     } else if args.steps {
         investigation.reduces =
             loaded.scenario.chaos.is_some() && judgement.verdict == Verdict::Failed;
@@ -214,13 +225,19 @@ fn print_result(
         let mut investigation = investigation;
         investigation.pool = pool.as_ref();
         let failure = investigation.investigate(&mut run);
-        io.print(&terminal::explanation(io.style(), failure.run, &failure.explanation));
+        if args.verbose {
+            io.print(&detailed_explanation(style, failure.run, &failure.explanation));
+        } else {
+            io.print(&terminal::explanation(style, failure.run, &failure.explanation));
+            io.print(&hint_at_details(style, &failure.explanation));
+        }
         if progress.is_cancelled() {
             io.print_error("interrupted; steps may be missing");
         }
     } else if args.format == TraceFormat::Human {
         summary.investigate(&investigation);
-        let text = terminal::summary(io.style(), &summary);
+        let print = if args.verbose { terminal::summary } else { terminal::brief_summary };
+        let text = print(style, &summary);
         let fingerprint = outcome.fingerprint;
         io.print(&format!(
             "{}fingerprint {fingerprint}\n{text}",

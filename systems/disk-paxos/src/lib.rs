@@ -6,6 +6,7 @@
 //! | `disks` | the effects of damaged disks |
 //! | `stack` | functions for systems that contain Disk Paxos as a layer |
 //! | `checks` | the checks of blocks on the disks, of decisions, and of the answers to clients |
+//! | `story` | the words for the story of a run |
 //! | `planted_bugs` | the planted bugs |
 //! | `compat` | the former names of public items |
 //! | `explore` | the calls of clients, and the fingerprint of decisions, for exhaustive searches |
@@ -22,6 +23,7 @@ mod planted_bugs;
 pub mod properties;
 mod settings;
 pub mod stack;
+mod story;
 
 pub use clients::ProposeLoad;
 pub use planted_bugs::{Bug, MUTANTS, Planted};
@@ -256,6 +258,10 @@ impl System for DiskPaxosSystem {
             Event::Written { record: Record::Block(_), .. } => Some("prepares"),
             _ => None,
         }
+    }
+
+    fn storyteller(&self) -> Option<Box<dyn Storyteller<Self::Process>>> {
+        Some(Box::new(story::Decisions::default()))
     }
 
     fn glance(process: &Self::Process) -> String {

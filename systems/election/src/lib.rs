@@ -9,6 +9,7 @@
 //! | `settings`, `clients` | the settings of a scenario, and its workload |
 //! | `process` | the machine that this system simulates |
 //! | `checks` | the checks of leaders, of their requests for periods, and of the replies to clients |
+//! | `story` | the words for the story of a run |
 //! | `planted_bugs` | the planted bugs |
 //! | `explore` | the script and the processes of exhaustive searches |
 //!
@@ -22,6 +23,7 @@ mod planted_bugs;
 mod process;
 pub mod properties;
 mod settings;
+mod story;
 mod substrates;
 
 pub use clients::ActLoad;
@@ -153,7 +155,11 @@ impl<S: SubstrateSystem> System for ElectionSystem<S> {
     fn properties(&self) -> Vec<Property> {
         use properties::{F2, F3, F4, F6, F7, L1, L6, L7, V11, V19, V20, V21};
         let own = [L1, L6, F3, F4, F2, V11, L7, F7, F6, V19, V20, V21];
-        own.into_iter().chain(substrates::properties()).collect()
+        own.into_iter().chain(self.lower_properties()).collect()
+    }
+
+    fn lower_properties(&self) -> Vec<Property> {
+        substrates::properties()
     }
 
     fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<Self::Process>, Vec<Mistake>> {
@@ -357,6 +363,10 @@ impl<S: SubstrateSystem> System for ElectionSystem<S> {
             Layers::Upper(Record::Start(_)) => "starts",
             Layers::Upper(Record::Seen(_)) => "period",
         }
+    }
+
+    fn storyteller(&self) -> Option<Box<dyn Storyteller<Self::Process>>> {
+        Some(Box::new(story::Fencing::default()))
     }
 
     fn glance(process: &Self::Process) -> String {

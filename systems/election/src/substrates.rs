@@ -334,6 +334,10 @@ impl AnySystem for AnySubstrate {
         self.register.properties()
     }
 
+    fn lower_properties(&self) -> Vec<Property> {
+        self.register.lower_properties()
+    }
+
     fn counters(&self) -> &'static [&'static str] {
         self.register.counters()
     }

@@ -18,6 +18,7 @@
 //! | `faults` | the targets of faults: roles, messages, records and seams |
 //! | `workload` | the settings of the users and watchers |
 //! | `checks` | the checks of roles, of stores, and of the answers to users |
+//! | `story` | the words for the story of a run |
 //! | `planted_bugs` | the planted bugs |
 //! | `explore` | the script and the processes of exhaustive searches |
 //!
@@ -34,6 +35,7 @@ mod planted_bugs;
 mod process;
 pub mod properties;
 mod settings;
+mod story;
 mod workload;
 
 pub use planted_bugs::{Bug, MUTANTS, Planted};
@@ -61,7 +63,7 @@ use interregnum_sim::registry::{AnySystem, Registration};
 use interregnum_sim::scenario::{ChaosKind, Mistake, Ratio, Scenario};
 use interregnum_sim::system::{
     ChangeRequest, Chunk, EndOfClaims, Membership, RandomSettings, Setup, SlowService, Slowness,
-    SufficientSets, System, Tolerance, Workload, concat_names,
+    Storyteller, SufficientSets, System, Tolerance, Workload, concat_names,
 };
 use process::{PART_NAMES, Process};
 use serde_json::Value;
@@ -122,18 +124,26 @@ impl System for LeadershipSystem {
 
     fn properties(&self) -> Vec<Property> {
         use self::properties::{F1, F5, SI4, SI5, SI7, SI9, SI14, V4, V14, V18};
-        use interregnum_paxos::properties::{
-            A1, A2, A3, A4, A5, A6, A7, A10, A11, L1, L2, L3, V1, V7, V24,
-        };
         [
             leaders::LeaderCheck::PROPERTIES,
             &[SI4, SI5, F1, SI7, V4, V14],
             role_table::RoleTableCheck::PROPERTIES,
             &[SI9, SI14, F5, V18],
             NOTICE_PROPERTIES,
-            &[A1, A2, A3, A4, A5, A6, A7, L1, L2, L3, V1, V7, A10, A11, V24],
+            &self.lower_properties(),
         ]
         .concat()
+    }
+
+    fn lower_properties(&self) -> Vec<Property> {
+        use interregnum_paxos::properties::{
+            A1, A2, A3, A4, A5, A6, A7, A10, A11, L1, L2, L3, V1, V7, V24,
+        };
+        vec![A1, A2, A3, A4, A5, A6, A7, L1, L2, L3, V1, V7, A10, A11, V24]
+    }
+
+    fn storyteller(&self) -> Option<Box<dyn Storyteller<Process>>> {
+        Some(Box::new(story::TableChanges::default()))
     }
 
     fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<Process>, Vec<Mistake>> {
@@ -214,7 +224,8 @@ impl System for LeadershipSystem {
     }
 
     fn unworkable_settings(&self, setup: &Setup<'_, Self>) -> Vec<Mistake> {
-        setup.settings.unworkable(setup.scenario).into_iter().collect()
+        let Setup { settings, scenario, .. } = setup;
+        settings.short_session(scenario).into_iter().chain(settings.unworkable(scenario)).collect()
     }
 
     fn vary(&self, variation: &mut RandomSettings) {

@@ -96,11 +96,9 @@ impl LeadershipSettings {
         }
     }
 
-    /// Finds settings with which sessions would be unsafe, or would expire without any fault of their node. The log may
-    /// have no leader for a while, and a node cannot renew its session during that time.
+    /// Finds settings with which sessions would be unsafe, or could not be renewed.
     fn mistakes(&self, scenario: &Scenario) -> Vec<Mistake> {
         let terms = self.session_terms(scenario);
-        let log_election_bound = self.log_election_bound(scenario);
         let mut mistakes = Vec::new();
         let assumed_ppm = self.log.clock_rate_bound_ppm;
         let rate_ppm = scenario.clocks.rate_ppm;
@@ -111,18 +109,6 @@ impl LeadershipSettings {
             let help = format!("make it at least `clocks.rate_ppm`, {rate_ppm}");
             mistakes
                 .push(Mistake::new("settings.log.clock_rate_bound_ppm", message).with_help(help));
-        }
-        // Once the log has a leader, it must still accept the renewal. Half of the same time again is left for that.
-        let min_renewal_time = log_election_bound.mul_div_ceil(3, 2);
-        if terms.hold() < min_renewal_time {
-            let message = format!(
-                "a session of {} gives a node {} to renew it, but the log may have no leader for {log_election_bound}",
-                terms.session,
-                terms.hold()
-            );
-            let help =
-                format!("make it longer than {}", terms.rate.shortest_grant(min_renewal_time));
-            mistakes.push(Mistake::new("settings.session", message).with_help(help));
         }
         if let Some(count) = self.clients.filter(|count| !(1..=MAX_CLIENTS).contains(count)) {
             let message = format!("found `{count}`, expected 1 to {MAX_CLIENTS}");
@@ -138,6 +124,24 @@ impl LeadershipSettings {
             mistakes.push(Mistake::new("settings.beat", message).with_help(help));
         }
         mistakes
+    }
+
+    /// Returns a warning if sessions can expire without any fault of their node. The log may have no leader for a while, and a node
+    /// cannot renew its session during that time.
+    pub(super) fn short_session(&self, scenario: &Scenario) -> Option<Mistake> {
+        let terms = self.session_terms(scenario);
+        let log_election_bound = self.log_election_bound(scenario);
+        // Once the log has a leader, it must still accept the renewal. Half of the same time again is left for that.
+        let min_renewal_time = log_election_bound.mul_div_ceil(3, 2);
+        if terms.hold() >= min_renewal_time {
+            return None;
+        }
+        let message = format!(
+            "the log may have no leader for {log_election_bound}, so a healthy node can lose a session of {}",
+            terms.session
+        );
+        let help = format!("make it longer than {}", terms.rate.shortest_grant(min_renewal_time));
+        Some(Mistake::new("settings.session", message).with_help(help))
     }
 
     /// Returns a warning if the log's window is too small to renew all sessions in time. Renewals take turns with

@@ -5,6 +5,7 @@
 //! | --- | --- |
 //! | `settings`, `clients` | the settings of a scenario, and the requests of its clients |
 //! | `checks` | the checks of leases, ballots and messages, and the counters of a run |
+//! | `story` | the words for the story of a run |
 //! | `planted_bugs` | the planted bugs |
 //! | `explore` | the calls of clients, and the fingerprint of decisions, for exhaustive searches |
 //!
@@ -19,6 +20,7 @@ mod explore;
 mod planted_bugs;
 pub mod properties;
 mod settings;
+mod story;
 
 pub use clients::ActLoad;
 pub use planted_bugs::{Bug, MUTANTS, Planted};
@@ -235,6 +237,10 @@ impl System for PaxosLeaseSystem {
             Record::Start(_) => "starts",
             Record::Terms(_) => "terms",
         }
+    }
+
+    fn storyteller(&self) -> Option<Box<dyn Storyteller<Self::Process>>> {
+        Some(Box::new(story::Holders::default()))
     }
 
     fn glance(process: &Self::Process) -> String {

@@ -35,6 +35,7 @@ mod planted_bugs;
 pub mod properties;
 mod settings;
 pub mod stack;
+mod story;
 mod system;
 mod workload;
 

@@ -200,6 +200,10 @@ macro_rules! implement_system {
                 process.to_string()
             }
 
+            fn storyteller(&self) -> Option<Box<dyn Storyteller<$log>>> {
+                Some(Box::new(crate::story::LogStory))
+            }
+
             fn ends_claims(event: &Event<'_, $log>) -> Option<EndOfClaims> {
                 damage::end_of_claims(event)
             }

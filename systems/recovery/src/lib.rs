@@ -22,6 +22,7 @@
 //! | `process` | the machine that this system simulates |
 //! | `checks` | the checks of epochs, of checkpoints, and of the work of the job |
 //! | `faults` | the targets of faults, and the nodes that the job needs in spite of them |
+//! | `story` | the words for the story of a run |
 //! | `planted_bugs` | the planted bugs |
 //! | `compat` | the former names of methods |
 //!
@@ -37,6 +38,7 @@ mod planted_bugs;
 mod process;
 pub mod properties;
 mod settings;
+mod story;
 
 pub use clients::ResultLoad;
 pub use planted_bugs::{Bug, MUTANTS, Planted};
@@ -55,7 +57,7 @@ use interregnum_core::recovery::{
 use interregnum_paxos::stack;
 use interregnum_sim::check::PropertyKind;
 use interregnum_sim::prelude::*;
-use interregnum_sim::system::{Chunk, Recommendation, RunTotals, TimingFigure};
+use interregnum_sim::system::{Chunk, Measure, Recommendation, RunTotals, TimingFigure};
 use process::Process;
 use serde_json::Value;
 
@@ -103,17 +105,28 @@ impl System for RecoverySystem {
     const SEAMS: &'static [&'static str] = targets::SEAMS;
 
     fn properties(&self) -> Vec<Property> {
-        use interregnum_paxos::properties::{A1, A2, A3, A4, A5, A6, A7, V1, V7};
         use properties::{FL1, FS4, FS5, FS6, FS11, FS12, FS13, FS14, FS16, FS19, FS20, FS21};
         use properties::{FL2, FS22, FS23, FS24, FS25, FS26, FS27, FS28};
-        let log = [A1, A2, A3, A4, A5, A6, A7, V1, V7];
         [
             FS4, FS5, FS6, FS11, FS12, FS13, FS14, FS16, FS19, FS20, FS21, FS22, FS23, FS24, FS25,
             FS26, FS27, FS28, FL1, FL2,
         ]
         .into_iter()
-        .chain(log)
+        .chain(self.lower_properties())
         .collect()
+    }
+
+    fn lower_properties(&self) -> Vec<Property> {
+        use interregnum_paxos::properties::{A1, A2, A3, A4, A5, A6, A7, V1, V7};
+        vec![A1, A2, A3, A4, A5, A6, A7, V1, V7]
+    }
+
+    fn storyteller(&self) -> Option<Box<dyn Storyteller<Process>>> {
+        Some(Box::new(story::RecoveryStages::default()))
+    }
+
+    fn measures(&self, run: RunTotals<'_>) -> Vec<Measure> {
+        recovery_counts::measures(run)
     }
 
     fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<Process>, Vec<Mistake>> {

@@ -8,6 +8,7 @@
 //! | `disks` | the effects of damaged disks on which bricks can serve |
 //! | `stack` | functions for systems that contain the register as a layer |
 //! | `checks` | the checks of bricks, timestamps and calls, and the counters of a run |
+//! | `story` | the words for the story of a run |
 //! | `planted_bugs` | the planted bugs |
 //! | `compat` | the former names of public items |
 //! | `explore` | the calls of clients, and the fingerprint of decisions, for exhaustive searches |
@@ -24,6 +25,7 @@ mod planted_bugs;
 pub mod properties;
 mod settings;
 pub mod stack;
+mod story;
 
 pub use clients::BlockLoad;
 pub use planted_bugs::{Bug, MUTANTS, Planted};
@@ -223,6 +225,10 @@ impl System for RegisterSystem {
             Event::Replied { .. } => Some("answered"),
             _ => None,
         }
+    }
+
+    fn storyteller(&self) -> Option<Box<dyn Storyteller<Self::Process>>> {
+        Some(Box::new(story::Majorities::default()))
     }
 
     fn glance(process: &Self::Process) -> String {

@@ -36,7 +36,6 @@ fn roles_have_one_leader_while_the_members_change() {
 #[test]
 fn mistakes_name_the_field() {
     for (path, fields) in [
-        ("settings.session", json!({ "settings": { "session": "1s" } })),
         ("settings.beat", json!({ "settings": { "beat": "1s" } })),
         ("settings.log.batch", json!({ "settings": { "log": { "batch": 0 } } })),
         ("settings.log.clock_rate_bound_ppm", json!({ "clocks": { "rate_ppm": 501 } })),

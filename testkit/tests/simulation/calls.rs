@@ -230,7 +230,7 @@ fn a_file_without_a_seed_gets_the_listed_faults_and_the_time() {
     };
     let file = || bare().invariant("all run", (), all_run).scenario_file(path);
     let late_crash = Fault::crash(1.into()).at(Span::millis(100)).lasting(Span::millis(100));
-    failure(file().faults([late_crash]), 0..1, &["crash on n1"]);
+    failure(file().faults([late_crash]), 0..1, &["✘ 0.1000s  n1 crashes"]);
     let young = |_: &mut (), cluster: Cluster<'_, Node>| cluster.all(|node| node.number < 50);
     file().lasting(Span::millis(200)).invariant("young", (), young).assert_holds(0..1);
     failure(file().lasting(Span::secs(2)).invariant("young", (), young), 0..1, &["young"]);

@@ -50,7 +50,7 @@ fn a_service_never_stops_and_is_always_healed() {
 fn faults_and_healing_can_name_a_kind() {
     let crash =
         |kind: &str| with_database(false).faults([Fault::crash(kind.into()).at(Span::secs(1))]);
-    failure(crash("database"), 0..1, &["crash on database-0"]);
+    failure(crash("database"), 0..1, &["database-0 crashes"]);
     failure(crash("databse"), 0..1, &["did you mean `database`"]);
     let two = |cluster: Cluster<'_, Mixed<Node>>| cluster.of::<Node>().count() >= 2;
     crash("worker").eventually("two", Span::secs(1), two).assert_holds(0..20);

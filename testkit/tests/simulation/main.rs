@@ -87,7 +87,7 @@ fn a_failure_names_its_evidence_its_seed_and_files_that_repeat_it() {
         "INTERREGNUM_SEED=0x",
         repeat,
         "to 1 fault",
-        ": crash on n",
+        " crashes, for ",
         " restarts",
     ];
     let message = failure(forgetful(), 0..50, &parts);
@@ -199,7 +199,7 @@ fn assertions_after_a_crash_in_the_same_step_do_not_count() {
     simulation(1, script).faults([crash.clone()]).assert_holds(0..5);
     // Without a second effect, the process lives on.
     let lives: Script = |node, _, cx| cx.always(node.number != 3, "not three");
-    failure(simulation(1, lives).faults([crash]), 0..1, &["✘  0.0600s"]);
+    failure(simulation(1, lives).faults([crash]), 0..1, &["✘ 0.0600s"]);
 }
 
 #[test]

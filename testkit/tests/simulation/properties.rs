@@ -62,7 +62,7 @@ fn an_invariant_sees_the_state_of_a_step_that_ends_in_a_crash() {
         .assert_holds(0..5);
     let test = granting(|node, input, cx| _ = grant(node, &input, cx));
     let never_cut_short = test.invariant("whole", (), |(), cluster| cluster.crashed().is_none());
-    failure(never_cut_short, 0..1, &["n0 its timer fires: sends 3 to n1", "n0 crashes"]);
+    failure(never_cut_short, 0..1, &["n0 wakes for its timer: sends 3 to n1", "n0 crashes"]);
 }
 
 #[test]

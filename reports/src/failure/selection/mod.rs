@@ -5,12 +5,15 @@
 //! name the same rare things as the failure or do something rare, are near wherever they are. The nearest steps are chosen, but a step that
 //! changes nothing, or looks like a chosen one, counts as farther away. The unit of distances is arbitrary.
 
+mod brief;
 mod programs;
+
+pub(super) use brief::rank_briefly;
 
 use super::activities::words_of;
 use super::standstill::Repetitions;
-use super::steps::{Steps, TraceStep};
-use super::values::{names_in, variants, words_in};
+use super::steps::{Arrival, Steps, TraceStep};
+use crate::story::values::{names_in, variants, words_in};
 use interregnum_sim::cluster::event::EventKind as Kind;
 use interregnum_sim::run::stored_text::node_number;
 use std::cmp::Reverse;
@@ -115,6 +118,8 @@ struct Search<'s, 't> {
     steps_by_name: BTreeMap<String, Vec<usize>>,
     /// The steps of programs that have a rare key of the failure.
     keyed: BTreeSet<usize>,
+    /// For a short explanation, the steps that only a lower layer makes.
+    folded: Option<&'s BTreeSet<usize>>,
 }
 
 impl<'s, 't> Search<'s, 't> {
@@ -124,6 +129,7 @@ impl<'s, 't> Search<'s, 't> {
             names: Vec::new(),
             steps_by_name: BTreeMap::new(),
             keyed: BTreeSet::new(),
+            folded: None,
         };
         for (index, step) in steps.all.iter().enumerate() {
             let own = names_of(steps, step);
@@ -140,6 +146,10 @@ impl<'s, 't> Search<'s, 't> {
             }
         }
         search
+    }
+
+    fn is_folded(&self, index: usize) -> bool {
+        self.folded.is_some_and(|folded| folded.contains(&index))
     }
 
     fn is_routine(&self, index: usize) -> bool {
@@ -196,8 +206,10 @@ impl<'s, 't> Search<'s, 't> {
                 .is_some_and(|it| it.latest_change == Some(index));
             let explains_state = (lasting.count() > 0 || is_latest) && is_involved(step.actor());
             // In a reduced run, each fault is needed. So is probably each message that one has touched.
-            let is_odd = step.arrival.is_some() && step.changes_state()
-                || step.has_bug()
+            let is_brief = self.folded.is_some();
+            let is_chance = is_brief && step.arrival == Some(Arrival::Overtaken);
+            let is_odd = step.arrival.is_some() && step.changes_state() && !is_chance
+                || step.has_bug() && !is_brief
                 || step.retold().is_some() && step.has(Kind::Probe);
             let reasons = [
                 (is_odd, 3 * HOP / 2),
@@ -314,6 +326,7 @@ impl<'s, 't> Search<'s, 't> {
         let all = &self.steps.all;
         let step = &self.steps.all[index];
         let direct = step.cause.map(|cause| match step.kind {
+            _ if self.is_folded(cause) => (1, cause),
             Kind::Fired if step.is_of_program => (2 * HOP, cause),
             // The packets of a handshake are no distance for a reader.
             _ if step.is_of_program && step.is_silent() => (1, cause),
@@ -324,10 +337,12 @@ impl<'s, 't> Search<'s, 't> {
             _ => (HOP / 3, cause),
         });
         let mut causes: Vec<_> = direct.into_iter().collect();
-        if step.is_of_program && step.is_silent() {
+        if step.is_of_program && step.is_silent() || self.is_folded(index) {
             return causes;
         }
-        causes.extend(step.previous_change.map(|change| (HOP, change)));
+        let mut changes =
+            std::iter::successors(step.previous_change, |it| all[*it].previous_change);
+        causes.extend(changes.find(|change| !self.is_folded(*change)).map(|change| (HOP, change)));
         causes.extend(step.previous_on_connection.map(|previous| (2 * HOP / 3, previous)));
         for line in &step.lines {
             let earlier = match line.kind {

@@ -2,7 +2,7 @@
 //! replacement of files, and the beginning of a hang.
 
 use super::{HOP, Origin, Search};
-use crate::failure::values::names_in;
+use crate::story::values::names_in;
 use interregnum_core::{Activity, FileActivity};
 use interregnum_sim::campaign::recording::LogLine;
 use interregnum_sim::cluster::event::EventKind;

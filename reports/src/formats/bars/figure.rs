@@ -17,7 +17,9 @@ use std::ops::Range;
 pub(crate) const WIDTH: u32 = 10_000;
 /// The room for the names of rows.
 pub(crate) const LEFT: u32 = 1_100;
-const AXIS_WIDTH: i32 = (WIDTH - LEFT - RIGHT - 1).cast_signed();
+/// The same for the picture that a phone shows.
+const NARROW_WIDTH: u32 = 3_700;
+const NARROW_LEFT: u32 = 700;
 /// The width of a letter, rounded up.
 const LETTER: i32 = 62;
 /// The room above and below a chart, for half of a label.
@@ -64,6 +66,7 @@ pub(crate) struct Span<'a> {
     pub(crate) label: String,
 }
 
+#[derive(Clone)]
 pub(crate) struct Row<'a> {
     pub(crate) name: String,
     pub(crate) height: u32,
@@ -72,6 +75,7 @@ pub(crate) struct Row<'a> {
 }
 
 /// Series of times, each with the value from then on.
+#[derive(Clone)]
 pub(crate) struct Values<'a> {
     pub(crate) height: u32,
     pub(crate) range: Range<u64>,
@@ -81,7 +85,10 @@ pub(crate) struct Values<'a> {
     pub(crate) series: Vec<(Paint<'a>, Vec<(u64, u64)>)>,
 }
 
+#[derive(Clone)]
 pub(crate) struct Figure<'a> {
+    width: u32,
+    left: u32,
     times: Range<u64>,
     pub(crate) rows: Vec<Row<'a>>,
     pub(crate) values: Option<Values<'a>>,
@@ -92,7 +99,38 @@ pub(crate) struct Figure<'a> {
 impl<'a> Figure<'a> {
     pub(crate) fn new(from: u64, to: u64) -> Self {
         let to = to.clamp(1, MAX_VALUE);
-        Self { times: from.min(to - 1)..to, rows: Vec::new(), values: None, lines: Vec::new() }
+        let times = from.min(to - 1)..to;
+        Self { width: WIDTH, left: LEFT, times, rows: Vec::new(), values: None, lines: Vec::new() }
+    }
+
+    const fn axis_width(&self) -> i32 {
+        (self.width - self.left - RIGHT - 1).cast_signed()
+    }
+
+    /// Returns the most labels of the time axis.
+    const fn label_count(&self) -> usize {
+        if self.width == WIDTH { 12 } else { 4 }
+    }
+
+    /// Returns the same figure for a phone, without the labels that have no room there.
+    fn narrow(&self) -> Self {
+        let mut narrow = Self { width: NARROW_WIDTH, left: NARROW_LEFT, ..self.clone() };
+        let mut rows = std::mem::take(&mut narrow.rows);
+        for row in &mut rows {
+            let mut taken = Vec::<Range<i32>>::new();
+            for span in row.spans.iter_mut().filter(|span| !span.label.is_empty()) {
+                span.label = cut(&span.label, 36);
+                let extent = narrow.label_extent(span);
+                let is_free =
+                    taken.iter().all(|it| it.end <= extent.start || extent.end <= it.start);
+                if is_free && (row.name.is_empty() || narrow.has_room_for_label(span)) {
+                    taken.push(extent);
+                } else {
+                    span.label.clear();
+                }
+            }
+        }
+        Self { rows, ..narrow }
     }
 
     pub(crate) const fn shows(&self, span: &Span<'_>) -> bool {
@@ -105,12 +143,12 @@ impl<'a> Figure<'a> {
 
     /// Returns the distance of a time from the beginning of the axis.
     fn x(&self, at: u64) -> i32 {
-        RangedCoordu64::from(self.times.clone()).map(&self.inside(at), (0, AXIS_WIDTH))
+        RangedCoordu64::from(self.times.clone()).map(&self.inside(at), (0, self.axis_width()))
     }
 
     /// Returns the beginning and the end of a bar. They differ, because browsers do not draw a bar without a width.
     fn bar_times(&self, span: &Span<'_>) -> (u64, u64) {
-        let shortest = (self.times.end - self.times.start).div_ceil(u64::from(WIDTH / 2));
+        let shortest = (self.times.end - self.times.start).div_ceil(u64::from(self.width / 2));
         let from = self.inside(span.from).min(self.times.end - shortest);
         (from, self.inside(span.to).max(from + shortest))
     }
@@ -118,7 +156,7 @@ impl<'a> Figure<'a> {
     /// Returns the extent of a label. It begins with its bar unless it would leave the picture.
     fn label_extent(&self, span: &Span<'_>) -> Range<i32> {
         let width = (span.label.chars().map(letters).sum::<i32>() + 1) * LETTER;
-        let left = self.x(span.from).min(AXIS_WIDTH - width);
+        let left = self.x(span.from).min(self.axis_width() - width);
         left..left + width
     }
 
@@ -170,11 +208,25 @@ impl<'a> Figure<'a> {
 
     /// Returns the figure. `description` is for readers who cannot see it.
     pub(crate) fn draw(&self, caption: &Markup, description: &str) -> Markup {
-        let rows_height = MARGIN + self.rows.iter().map(|row| row.height).sum::<u32>();
-        let height = rows_height + self.values.as_ref().map_or(0, |values| values.height) + BOTTOM;
         let Range { start, end } = self.times;
         let label = format!("{description}, from {} to {}", format_time(start), format_time(end));
-        let picture = picture((WIDTH, height), &label, |area| {
+        let bars = self.rows.iter().flat_map(|row| &row.spans).map(|span| span.paint);
+        let series = self.values.iter().flat_map(|values| &values.series).map(|(paint, _)| *paint);
+        let paints = bars.chain(series).filter(|paint| !paint.name.is_empty());
+        html! {
+            figure.timeline data-times={ (start) " " (end) } {
+                figcaption { (caption) }
+                p.legend { @for paint in distinct(paints, |paint| paint.name) { span { (swatch(paint)) (paint.name) } } }
+                (self.picture("scroll wide", &label))
+                (self.narrow().picture("narrow", &label))
+            }
+        }
+    }
+
+    fn picture(&self, class: &str, label: &str) -> Markup {
+        let rows_height = MARGIN + self.rows.iter().map(|row| row.height).sum::<u32>();
+        let height = rows_height + self.values.as_ref().map_or(0, |values| values.height) + BOTTOM;
+        let picture = picture((self.width, height), label, |area| {
             let Some(values) = &self.values else { return self.draw_rows(area, BOTTOM) };
             let (upper, lower) = area.split_vertically(rows_height);
             let lower = lower.margin(MARGIN, 0, 0, 0);
@@ -186,16 +238,7 @@ impl<'a> Figure<'a> {
                 self.draw_values(&lower, values, range)
             }
         });
-        let bars = self.rows.iter().flat_map(|row| &row.spans).map(|span| span.paint);
-        let series = self.values.iter().flat_map(|values| &values.series).map(|(paint, _)| *paint);
-        let paints = bars.chain(series).filter(|paint| !paint.name.is_empty());
-        html! {
-            figure.timeline data-times={ (start) " " (end) } data-axis={ (LEFT) " " (AXIS_WIDTH) } {
-                figcaption { (caption) }
-                p.legend { @for paint in distinct(paints, |paint| paint.name) { span { (swatch(paint)) (paint.name) } } }
-                .scroll { (picture) }
-            }
-        }
+        html! { div class=(class) data-axis={ (self.left) " " (self.axis_width()) } { (picture) } }
     }
 
     fn draw_rows(&self, area: &Area<'_>, bottom: u32) -> Drawn {
@@ -212,15 +255,14 @@ impl<'a> Figure<'a> {
         let names: Vec<_> =
             named.map(|(top, row)| (top + u64::from(row.height / 2), &row.name)).collect();
         let name_at = |y: &u64| {
-            names
-                .iter()
-                .find(|(middle, _)| middle == y)
-                .map_or(String::new(), |(_, name)| cut(name, 16))
+            names.iter().find(|(middle, _)| middle == y).map_or(String::new(), |(_, name)| {
+                cut(name, (self.left.cast_signed() - 80) / LETTER)
+            })
         };
         let mut chart = axes(
             &area.margin(MARGIN, 0, 0, 0),
-            (LEFT, bottom),
-            (time_axis(&self.times, 12), &|at| format_time(*at)),
+            (self.left, bottom),
+            (time_axis(&self.times, self.label_count()), &|at| format_time(*at)),
             ((height..0).with_key_points(names.iter().map(|(y, _)| *y).collect()), &name_at),
         )?;
         for (top, row) in &rows {
@@ -247,9 +289,9 @@ impl<'a> Figure<'a> {
     where
         Y: AsRangedCoord<Value = u64, CoordDescType: ValueFormatter<u64>>,
     {
-        let times = time_axis(&self.times, 12);
+        let times = time_axis(&self.times, self.label_count());
         let mut chart =
-            axes(area, (LEFT, BOTTOM), (times, &|at| format_time(*at)), (y, values.format))?;
+            axes(area, (self.left, BOTTOM), (times, &|at| format_time(*at)), (y, values.format))?;
         for (paint, points) in &values.series {
             let color = paint.color.mix(paint.opacity);
             let mut corners = steps(&chart, points);

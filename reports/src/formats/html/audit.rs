@@ -104,7 +104,7 @@ fn bug_page(row: &AuditedBug, run: &KeptRun, suffix: &str, version: &str) -> Rep
             }
         }
         main {
-            (run::article(super::ShownRun { run, explanation: None }, row.case.as_ref(), &steps))
+            (run::article(super::ShownRun::new(run, None), row.case.as_ref(), &steps))
             (checked_properties(run))
         }
         (footer("../audit.json"))

@@ -11,7 +11,8 @@ use crate::tables::overview::{Overview, describe_held};
 use maud::{Markup, html};
 use std::path::Path;
 
-/// Returns all pages. `index.html` comes last. Of several scenarios, those that passed have only a row in a table.
+/// Returns all pages. `index.html` comes last. Of several scenarios, those that passed have only a row in a table,
+/// unless they are so few that the command has kept their stories.
 pub(crate) fn of_run(
     results: &CommandResults<'_>,
     campaign: Option<(&CampaignResults, &Course)>,
@@ -24,7 +25,10 @@ pub(crate) fn of_run(
     };
     let mut explained: Vec<(usize, &ScenarioSummary)> =
         results.summaries.iter().enumerate().collect();
-    explained.retain(|(_, summary)| only.is_some() || summary.is_explained(campaign.is_some()));
+    let has_stories = results.summaries.iter().any(|summary| summary.story.is_some());
+    explained.retain(|(_, summary)| {
+        only.is_some() || has_stories || summary.is_explained(campaign.is_some())
+    });
     explained.sort_by_key(|(_, summary)| std::cmp::Reverse(summary.verdict()));
     let further = explained.drain(explained.len().min(MAX_SCENARIOS)..).count();
     let link = |index| explained.iter().any(|it| it.0 == index).then(|| format!("#s{index}"));
@@ -47,16 +51,17 @@ pub(crate) fn of_run(
     let mut budget = PageBudget::new(results_file, version);
     let body = html! {
         header {
-            p.soft { "Interregnum " (version) }
+            // The hashes of real programs follow the slash.
+            p.soft title=(version) { "Interregnum " (version.split('/').next().unwrap_or(version)) }
             h1 { (table::text(&overview.verdict)) " · " (overview.totals) }
             p.note { (overview.effort) "." }
             @for doubt in &overview.doubts { p.note { (table::text(doubt)) } }
         }
         main {
-            @if only.is_none() { (answers(&overview, campaign)) }
+            @if only.is_none() && !has_stories { (answers(&overview, campaign)) }
             @for (index, summary) in &explained { (scenario::section(*index, summary, &mut budget, only.is_some())) }
             @if further > 0 { p.soft { (further) " more scenarios did not pass. They have only a row in the tables." } }
-            @if only.is_none() { section.scenario { @for detail in &overview.details { (table::section(detail)) } } }
+            @if only.is_none() && !has_stories { section.scenario { @for detail in &overview.details { (table::section(detail)) } } }
         }
         (footer(results_file))
     };

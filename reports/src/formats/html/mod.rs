@@ -1,31 +1,36 @@
 //! Creates HTML pages that explain runs to readers who know nothing about them.
 //!
 //! Each page is a single file that loads nothing else, as its content security policy requires. It also works without
-//! scripts. The only script adds filters, zoom and a copy button. Maud escapes all text
+//! scripts. The only script plays stories, and adds filters, zoom and a copy button. Maud escapes all text
 //! from scenarios and machines. The size of a page is limited: runs that did not pass are shown first, and further
 //! recorded runs get their own pages.
 //!
 //! ```text
 //! index     everything that a command ran     audit    every planted bug
 //!   scenario    all runs of one scenario         |
+//!     distributions the measures of many seeds   |
 //!     run           one run  <-------------------'
+//!       player          as a story, with a picture of the cluster
 //!       timeline        as a picture: leaders, faults, and how long clients waited
 //!       spacetime       as lanes: the steps that led to the failure
 //!       log             as a table: what all programs have printed
 //! ```
 
 mod audit;
+mod distributions;
 mod index;
 mod log;
+mod player;
 mod run;
 mod scenario;
 mod spacetime;
 pub(super) mod table;
 mod timeline;
 
-use crate::explanation::Explanation;
+use crate::explanation::{Explanation, NodeNames};
 use crate::formats::report_file::{ReportFile, trace_files};
 use crate::formatting::printable;
+use crate::story::Story;
 use crate::{KeptRun, ScenarioInfo, ScenarioSummary};
 pub(crate) use audit::of_audit;
 pub(crate) use index::of_run;
@@ -40,19 +45,41 @@ const MAX_SCENARIOS: usize = 200;
 /// The highest number of runs in the tables of one page.
 const MAX_TABLE_ROWS: usize = 5_000;
 
-const STYLE: &str = concat!(include_str!("style.css"), include_str!("timeline/style.css"));
-const SCRIPT: &str = concat!(include_str!("script.js"), include_str!("timeline/zoom.js"));
+const STYLE: &str = concat!(
+    include_str!("style.css"),
+    include_str!("timeline/style.css"),
+    include_str!("player.css")
+);
+const SCRIPT: &str =
+    concat!(include_str!("script.js"), include_str!("timeline/zoom.js"), include_str!("player.js"));
 /// The digest of the script. The page's policy allows no other script.
-const SCRIPT_DIGEST: &str = "sha256-Tp4Mdrc2TJOSCqZ+YaxQybX9rCPtF1mJcVaA9KknVT0=";
+const SCRIPT_DIGEST: &str = "sha256-GMLeqv5v13iE0ew69bHEXTjAxHmHvW4iNwP9afCTA0w=";
 
 /// A run on a page. Without an explanation, one is made from its recording.
 #[derive(Clone, Copy)]
 pub(crate) struct ShownRun<'r> {
     pub(crate) run: &'r KeptRun,
     pub(crate) explanation: Option<&'r Explanation>,
+    /// The story of a run without a violation.
+    story: Option<&'r Story>,
+    /// The names of the nodes, for a run without an explanation.
+    node_names: Option<&'r NodeNames>,
 }
 
 impl<'r> ShownRun<'r> {
+    pub(crate) const fn new(run: &'r KeptRun, explanation: Option<&'r Explanation>) -> Self {
+        Self { run, explanation, story: None, node_names: None }
+    }
+
+    fn in_summary(run: &'r KeptRun, summary: &'r ScenarioSummary) -> Self {
+        let node_names = Some(&summary.node_names);
+        Self {
+            story: summary.story_of(run),
+            node_names,
+            ..Self::new(run, summary.explanation(run))
+        }
+    }
+
     /// Returns the reduced run if there is one, and otherwise the run itself.
     pub(crate) fn explained(self) -> &'r KeptRun {
         self.explanation.map_or(self.run, |explanation| explanation.explained(self.run))

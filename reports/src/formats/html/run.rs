@@ -1,10 +1,11 @@
 //! Shows one run: the failure, its evidence, and how to repeat it.
 
-use super::{ShownRun, StepsLocation, footer, html_page, log, spacetime, table, timeline};
+use super::{ShownRun, StepsLocation, footer, html_page, log, player, spacetime, table, timeline};
 use crate::explanation::{Explanation, NodeNames};
 use crate::formatting::{
     format_count, format_number, format_time, highlight_text, observed_text, property_title,
 };
+use crate::story::values::fold_runs_of_nodes;
 use crate::tables::reasons;
 use crate::tables::{Text, Tone};
 use crate::{KeptRun, ScenarioInfo};
@@ -67,7 +68,10 @@ pub(super) fn article(
         Verdict::Failed => "run failed",
         Verdict::Inconclusive => "run inconclusive",
     };
-    let explanation = shown.explanation.cloned().unwrap_or_else(|| Explanation::of_recording(run));
+    let explanation = shown.explanation.cloned().unwrap_or_else(|| Explanation {
+        node_names: shown.node_names.cloned().unwrap_or_default(),
+        ..Explanation::of_recording(run)
+    });
     let names = &explanation.node_names;
     let prefix = match steps {
         StepsLocation::ThisPage { prefix, .. } => Some(prefix.as_str()),
@@ -80,7 +84,8 @@ pub(super) fn article(
                 (format!("{:#x}", outcome.seed)) ", " (observed_text(&outcome.observed))
                 @if let Some(drawn) = outcome.nodes_drawn() { ", " (format_count(u64::from(drawn), "node")) }
             }
-            @for reason in reasons::beside_violation(run) { p { (reason) } }
+            @for reason in reasons::beside_violation(run) { p { (names.translate(reason)) } }
+            @if let Some(story) = shown.story { (player::player(story, outcome)) }
             (failure(run, &explanation, prefix))
             @if let StepsLocation::OtherPage(address) = steps {
                 p { a href=(address) { "Show the steps that led to the failure" } }
@@ -116,6 +121,29 @@ fn failure(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Ma
         p.sentence { b { (property_title(violation)) ": " } (marked(&explanation.sentence)) "." }
         @if let Some(reduction) = explanation.describe_reduction(run) { p.soft { (reduction) } }
         @if let Some(broken) = &violation.broken { p { (broken) "." } }
+        @if let Some(story) = &explanation.story { (player::player(story, outcome)) }
+        @if let Some(defect) = explanation.defect.as_ref().filter(|it| !it.is_empty()) { p { "The planted bug: " (defect) "." } }
+        @if explanation.is_told_by_story {
+            details { summary { "All faults, and more steps with their whole messages" } (faults_and_steps(explanation, prefix)) }
+        } @else {
+            (faults_and_steps(explanation, prefix))
+        }
+        @if let Some(legend) = explanation.node_names.legend() { p.soft { (legend) } }
+        @if violation.has_definition() {
+            details {
+                summary { "The definition of the property" }
+                p { (violation.formula) "." }
+                @for property in mentioned_properties(outcome, violation) {
+                    p { (property.id) ", " (property.name) ": " (property.formula) "." }
+                }
+            }
+        }
+    }
+}
+
+fn faults_and_steps(explanation: &Explanation, prefix: Option<&str>) -> Markup {
+    let marked = |text| spacetime::with_marked_names(text, &explanation.sentence);
+    html! {
         @if !explanation.faults.is_empty() {
             ul.faults aria-label="Faults" { @for fault in &explanation.faults { li { (fault) } } }
         }
@@ -129,11 +157,6 @@ fn failure(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Ma
         }
         @if !explanation.leads.is_empty() { ul.leads { @for lead in &explanation.leads { li { (marked(lead)) } } } }
         @if prefix.is_some() { (log::section(explanation)) }
-        @if let Some(legend) = explanation.node_names.legend() { p.soft { (legend) } }
-        @if violation.has_definition() { p.soft { "Definition: " (violation.formula) "." } }
-        @for property in mentioned_properties(outcome, violation) {
-            p.soft { (property.id) ", " (property.name) ": " (property.formula) "." }
-        }
     }
 }
 
@@ -158,16 +181,14 @@ fn details(
                 a href={ (traces) ".shiviz.log" } { "a log" } " for ShiViz."
             }
         }
-        @if !outcome.drawn.is_empty() {
-            details {
-                summary { "Random choices" }
-                dl { @for (name, value) in &outcome.drawn { dt { (name) } dd { (names.translate(value)) } } }
+        details {
+            summary { "Length, fingerprint and random choices" }
+            dl {
+                dt { "Length" }
+                dd { (format_count(outcome.events, "event")) ", " (format_time(outcome.virtual_ns)) }
+                dt { "Fingerprint" } dd { code { (outcome.fingerprint) } }
+                @for (name, value) in &outcome.drawn { dt { (name) } dd { (names.translate(&fold_runs_of_nodes(value))) } }
             }
-        }
-        dl {
-            dt { "Length" }
-            dd { (format_count(outcome.events, "event")) ", " (format_time(outcome.virtual_ns)) }
-            dt { "Fingerprint" } dd { code { (outcome.fingerprint) } }
         }
     }
 }
@@ -186,8 +207,8 @@ fn run_badge(run: &KeptRun, scenario: Option<&ScenarioInfo>) -> Markup {
 /// Shows a command line that can be copied.
 fn command(heading: &str, line: &str) -> Markup {
     html! {
-        div.again {
-            (heading) ":"
+        details.again {
+            summary { (heading) }
             pre { code { (command_words(line)) } }
             button.copy type="button" hidden { "Copy" }
         }
@@ -256,7 +277,7 @@ fn event_row(event: &Highlight, names: &NodeNames) -> Markup {
         tr {
             td.n { (format_time(event.at_ns)) }
             td { @if let Some(node) = event.node { (names.of_node(NodeId(node))) } }
-            td { (highlight_text(event.kind)) } td { (event.what) }
+            td { (highlight_text(event.kind)) } td { (names.translate(&fold_runs_of_nodes(&event.what))) }
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Shows the results of one scenario.
 
-use super::{PageBudget, ShownRun, run, table};
+use super::{PageBudget, ShownRun, distributions, run, table};
 use crate::formatting::{format_count, format_number, format_time};
 use crate::tables::{self, Section, Text};
 use crate::{KeptRun, ScenarioSummary};
@@ -19,14 +19,19 @@ pub(super) fn section(
 ) -> Markup {
     let scenario = &summary.case;
     let runs = runs_section(index, summary, budget);
-    let runs_come_first =
-        summary.runs == 1 || summary.runs_to_explain().any(|run| run.outcome.violation.is_some());
+    let has_violation = summary.runs_to_explain().any(|run| run.outcome.violation.is_some());
+    let measures = html! {
+        (distributions::section(&summary.distributions))
+        @if let Some(worst) = &summary.worst {
+            p { a href={ "#worst" (index) } { "The story of the worst run, seed " (format!("{:#x}", worst.outcome.seed)) } }
+        }
+    };
     html! {
         section.scenario id={ "s" (index) } {
             // The title of the page is that of its only scenario.
             @if !is_only || summary.verdict().is_none() { h2 { (table::text(&Text::scenario_verdict(summary))) " · " (scenario.title) } }
             @if !scenario.why.is_empty() { p.why { (scenario.why) } }
-            @if runs_come_first { (runs) }
+            @if has_violation { (runs) (measures) } @else { (measures) (runs) }
             dl {
                 dt { "File" } dd { code { (scenario.path) } }
                 dt { "System" } dd { (scenario.system) ", " (summary.describe_nodes()) }
@@ -45,7 +50,6 @@ pub(super) fn section(
             }
             @for section in &tables::of_scenario(summary) { (table::section(section)) }
             (counts_table(summary))
-            @if !runs_come_first { (runs) }
             (runs_table(summary, budget))
         }
     }
@@ -75,15 +79,16 @@ fn runs_section(index: usize, summary: &ScenarioSummary, budget: &mut PageBudget
     let did_not_pass = |run: &&KeptRun| run.judgement.verdict != Verdict::Passed;
     budget.runs -= explained.len();
     let not_passed_count = summary.failed.saturating_add(summary.undecided());
-    let example = summary.example.as_ref().filter(|example| {
-        budget.runs > 0 && !explained.iter().any(|run| run.outcome.seed == example.outcome.seed)
+    let example = summary.worst.as_deref().or(summary.example.as_ref()).filter(|example| {
+        let is_shown = explained.iter().any(|run| run.outcome.seed == example.outcome.seed);
+        summary.worst.is_some() || budget.runs > 0 && !is_shown
     });
-    budget.runs -= usize::from(example.is_some());
+    budget.runs = budget.runs.saturating_sub(usize::from(example.is_some()));
     let shown_count = explained.iter().copied().filter(did_not_pass).count();
     let scenario = &summary.case;
     let mut to_article = |run: &KeptRun| {
         let name = super::run_file_name(index, run);
-        let run = ShownRun { run, explanation: summary.explanation(run) };
+        let run = ShownRun::in_summary(run, summary);
         let steps = budget.place_steps(&name, scenario, run);
         run::article(run, Some(scenario), &steps)
     };
@@ -94,7 +99,7 @@ fn runs_section(index: usize, summary: &ScenarioSummary, budget: &mut PageBudget
     let mut run_pages = Vec::new();
     for run in further.filter(|run| run.recording.is_some()) {
         let name = super::run_file_name(index, run);
-        let shown = ShownRun { run, explanation: summary.explanation(run) };
+        let shown = ShownRun::in_summary(run, summary);
         run_pages.push((run, budget.add_run_page(&name, scenario, shown)));
     }
     html! {
@@ -118,7 +123,8 @@ fn runs_section(index: usize, summary: &ScenarioSummary, budget: &mut PageBudget
             } }
         }
         @if let Some(article) = example {
-            @if summary.runs > 1 { h3 { "A run that passed" } }
+            @if summary.worst.is_some() { h3 id={ "worst" (index) } { "The worst run" } }
+            @else if summary.runs > 1 { h3 { "A run that passed" } }
             (article)
         }
     }

@@ -5,6 +5,8 @@ use maud::{Markup, html};
 
 /// The most rows of a table.
 const MAX_ROWS: usize = 5_000;
+/// A longer detail, such as the definition of a property, is folded.
+const MAX_OPEN_DETAIL_CHARS: usize = 60;
 
 pub(super) fn section(section: &Section) -> Markup {
     let is_right =
@@ -45,8 +47,15 @@ pub(super) fn text(text: &Text) -> Markup {
         Tone::Doubtful => "badge inconclusive",
         Tone::Untested => "badge unexercised",
     };
-    html! {
+    let head = html! {
         @if let Some(tone) = text.tone { span class=(class(tone)) { (tone.sign()) " " (linked) } } @else { (linked) }
-        @if !text.detail.is_empty() { span.formula { (text.detail) } }
+    };
+    html! {
+        @if text.detail.chars().count() > MAX_OPEN_DETAIL_CHARS {
+            details.definition { summary { (head) } span.formula { (text.detail) } }
+        } @else {
+            (head)
+            @if !text.detail.is_empty() { span.formula { (text.detail) } }
+        }
     }
 }

@@ -297,8 +297,7 @@ fn the_smallest_scenario_comes_first() {
         planned: 30,
     });
     let page =
-        run::article(ShownRun { run: &run, explanation: None }, None, &StepsLocation::NotRecorded)
-            .into_string();
+        run::article(ShownRun::new(&run, None), None, &StepsLocation::NotRecorded).into_string();
     let text = crate::terminal::failure(crate::terminal::TerminalStyle::PLAIN, &run);
     for text in [&page.replace("&quot;", "\""), &text] {
         let command = r#"interregnum run "it's/small.json""#;

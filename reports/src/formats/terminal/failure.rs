@@ -1,8 +1,11 @@
 //! Prints one run that did not pass, or that shows an expected failure.
 
 use super::TerminalStyle;
+use super::story::{self, BUG_MARK};
 use crate::explanation::{Explanation, Step};
-use crate::formatting::{format_instant, format_time, observed_text, property_id, property_title};
+use crate::formatting::{
+    format_count, format_instant, format_time, observed_text, property_id, property_title,
+};
 use crate::tables::reasons;
 use crate::{KeptRun, ScenarioSummary};
 use interregnum_core::NodeId;
@@ -28,11 +31,14 @@ pub fn explained_failure(style: TerminalStyle, run: &KeptRun, explanation: &Expl
 
 /// Prints a kept run of `summary`, with its explanation if it has one.
 pub(crate) fn failure_in(style: TerminalStyle, summary: &ScenarioSummary, run: &KeptRun) -> String {
-    if let Some(known) = summary.explanation(run) {
-        return explained_failure(style, run, known);
-    }
-    let node_names = summary.node_names.clone();
-    explained_failure(style, run, &Explanation { node_names, ..Explanation::of_recording(run) })
+    explained_failure(style, run, &explanation_in(summary, run))
+}
+
+pub(super) fn explanation_in(summary: &ScenarioSummary, run: &KeptRun) -> Explanation {
+    summary.explanation(run).cloned().unwrap_or_else(|| Explanation {
+        node_names: summary.node_names.clone(),
+        ..Explanation::of_recording(run)
+    })
 }
 
 /// Prints a failure in brief, as soon as it is found.
@@ -47,27 +53,87 @@ pub fn short_failure(style: TerminalStyle, run_name: &str, reason: &str, replay:
     )
 }
 
-/// Prints what is wrong, the faults and the steps. Returns nothing if no property has failed.
+/// Prints what is wrong, and the few moments that lead to it. Returns nothing if no property has failed.
 #[must_use]
 pub fn explanation(style: TerminalStyle, run: &KeptRun, explanation: &Explanation) -> String {
+    let Explanation { story: Some(story), is_told_by_story: true, .. } = explanation else {
+        return detailed_explanation(style, run, explanation);
+    };
+    let mut text = headline(style, run, explanation, false);
+    // A replayed history has no story with its faults.
+    if story.nodes.is_empty() {
+        for fault in &explanation.faults {
+            text += &style.wrapped("  ", 4, &style.printable(&format!("Fault {fault}")));
+        }
+    }
+    text.push('\n');
+    for moment in &story.moments {
+        text += &story::moment(style, story, moment);
+    }
+    text.push('\n');
+    if story.left_out > 0 {
+        let faults = format_count(story.left_out, "earlier fault");
+        text += &format!("  {}\n", style.dim(format!("This story leaves out {faults}.")));
+    }
+    text += &story::notes(style, story);
+    if let Some(defect) = explanation.defect.as_ref().filter(|defect| !defect.is_empty()) {
+        text += &style.wrapped("  ", 4, &style.printable(&format!("The planted bug: {defect}.")));
+    }
+    text
+}
+
+/// Returns a line about the option that prints [`detailed_explanation`], if that says more.
+#[must_use]
+pub fn hint_at_details(style: TerminalStyle, explanation: &Explanation) -> String {
+    if !explanation.is_told_by_story {
+        return String::new();
+    }
+    let hint = "--verbose shows the definition, and more steps with their whole messages.";
+    style.wrapped("  ", 4, &style.dim(hint))
+}
+
+/// Prints the failed property, the sentence of the failure, and remarks on the explained run.
+fn headline(
+    style: TerminalStyle,
+    run: &KeptRun,
+    explanation: &Explanation,
+    is_detailed: bool,
+) -> String {
     let Some(violation) = &explanation.explained(run).outcome.violation else {
         return String::new();
     };
     let name = style.bold(style.printable(&property_title(violation)));
-    let mut text = format!("{name}: {}\n", style.printable(&explanation.sentence));
-    let definition =
-        violation.has_definition().then(|| format!("Definition: {}", violation.formula));
-    let remarks =
-        [definition, explanation.describe_reduction(run), explanation.node_names.legend()];
-    for line in remarks.into_iter().flatten() {
-        let _ = writeln!(text, "  {}", style.dim(style.printable(&line)));
+    let sentence = format!("{name}: {}", style.printable(&explanation.sentence));
+    let mut text = style.wrapped("", 2, &sentence);
+    let mut remarks = Vec::new();
+    if is_detailed && violation.has_definition() {
+        remarks.push(format!("Definition: {}", violation.formula));
+    }
+    remarks.extend(explanation.describe_reduction(run));
+    remarks.extend(explanation.node_names.legend());
+    for remark in remarks {
+        text += &style.wrapped("  ", 4, &style.dim(style.printable(&remark)));
     }
     if let Some(broken) = &violation.broken {
-        let _ =
-            writeln!(text, "  {} {}", style.bold("Assumption not met:"), style.printable(broken));
+        let line = format!("{} {}", style.bold("Assumption not met:"), style.printable(broken));
+        text += &style.wrapped("  ", 4, &line);
+    }
+    text
+}
+
+/// Like [`explanation`], with the definition of the property, all faults, and more steps with their whole values.
+#[must_use]
+pub fn detailed_explanation(
+    style: TerminalStyle,
+    run: &KeptRun,
+    explanation: &Explanation,
+) -> String {
+    let mut text = headline(style, run, explanation, true);
+    if text.is_empty() {
+        return text;
     }
     let printable = |lines: &[String]| {
-        lines.iter().map(|line| format!("  {}", style.printable(line))).collect()
+        lines.iter().map(|line| style.wrapped("    ", 6, &style.printable(line))).collect()
     };
     let name_of = |step: &Step| style.printable(explanation.node_names.of_process(&step.process));
     let width = explanation
@@ -102,8 +168,8 @@ pub fn explanation(style: TerminalStyle, run: &KeptRun, explanation: &Explanatio
         ),
     ];
     for (heading, lines) in sections.into_iter().filter(|(_, lines)| !lines.is_empty()) {
-        let _ = writeln!(text, "  {}", style.bold(heading));
-        text.extend(lines.iter().map(|line| format!("  {line}\n")));
+        text += &style.wrapped("  ", 4, &style.bold(heading));
+        text.extend(lines);
     }
     text
 }
@@ -112,19 +178,20 @@ fn step_line(style: TerminalStyle, step: &Step, process: &str) -> String {
     let wrong = |text| style.verdict_color(Verdict::Failed, text);
     let mark = if step.evidence.is_some() { wrong("✘".to_owned()) } else { " ".to_owned() };
     let time = style.dim(format!("{:>8}", format_instant(step.at_ns)));
+    let indent = 14 + process.chars().count();
     let process = style.bold(process);
     let gap = style.dim(if step.follows_gap { "⋮" } else { " " }.to_owned());
-    let mut line = format!("{mark}{gap}{time} {process} {}", style.printable(&step.what));
+    let mut line = style.printable(&step.what);
     if !step.change.is_empty() {
         let _ = write!(line, "  {}", style.dim(format!("[{}]", style.printable(&step.change))));
     }
     if step.has_bug {
-        line.push_str(&wrong("  ← the planted bug acts".to_owned()));
+        line.push_str(&wrong(format!("  {BUG_MARK}")));
     }
     if let Some(note) = step.evidence.as_ref().filter(|note| !note.is_empty()) {
         let _ = write!(line, "  {}", wrong(format!("✘ {}", style.printable(note))));
     }
-    line
+    style.wrapped(&format!("  {mark}{gap}{time} {process} "), indent, &line)
 }
 
 /// Prints the verdict with its reasons. The last line is the command that repeats the run.
@@ -163,8 +230,9 @@ pub(super) fn verdict_and_commands(
         _ => String::new(),
     };
     let seed = style.dim(format!("seed {:#x}{place}", outcome.seed));
-    let mut text = format!("{verdict}: {}  {seed}\n", style.printable(&headline));
-    text.extend(reasons.map(|reason| format!("  {}\n", style.printable(&reason))));
+    let mut text =
+        style.wrapped("", 2, &format!("{verdict}: {}  {seed}", style.printable(&headline)));
+    text.extend(reasons.map(|reason| style.wrapped("  ", 4, &style.printable(&reason))));
     if let Some(shrunk) = &run.reduction {
         let command = style.printable(&run.shrunk_command(shrunk));
         let heading = if is_reduced {

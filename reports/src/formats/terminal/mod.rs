@@ -1,14 +1,19 @@
-//! Prints reports to a terminal: tables, failures and traces.
+//! Prints reports to a terminal: stories, tables, failures and traces.
 
 #[cfg(feature = "command")]
 mod audit;
-mod failure;
+#[cfg(feature = "command")]
+mod distributions;
+pub(crate) mod failure;
 #[cfg(feature = "command")]
 mod overview;
 #[cfg(feature = "command")]
-mod run;
+pub(crate) mod run;
+mod story;
 #[cfg(feature = "command")]
 mod table;
+#[cfg(feature = "command")]
+mod time_line;
 mod trace;
 
 #[cfg(feature = "command")]
@@ -28,6 +33,7 @@ use crate::tables::{Text, Tone};
 use anstyle::{AnsiColor, Style};
 use interregnum_sim::run::verdict::Verdict;
 use std::fmt::Display;
+use textwrap::{WordSeparator, WordSplitter, WrapAlgorithm};
 
 /// The properties of the terminal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,6 +52,28 @@ impl TerminalStyle {
     #[must_use]
     pub const fn unwrapped(self) -> Self {
         Self { width: u16::MAX, ..self }
+    }
+
+    /// Breaks a text between words into rows, each with a line feed. The first row begins with `head`, and the others with `indent`
+    /// spaces.
+    pub(crate) fn wrapped(self, head: &str, indent: usize, text: &str) -> String {
+        let indent = " ".repeat(indent);
+        // A very narrow terminal must not get one word in each row.
+        let options = textwrap::Options::new(usize::from(self.width).max(indent.len() + 30))
+            .initial_indent(head)
+            .subsequent_indent(&indent)
+            .break_words(false)
+            .word_separator(WordSeparator::AsciiSpace)
+            .word_splitter(WordSplitter::NoHyphenation)
+            .wrap_algorithm(WrapAlgorithm::FirstFit);
+        let mut rows = String::new();
+        for row in textwrap::wrap(text, options) {
+            // GitHub's runner takes a row that begins with `::` for a command.
+            let is_command = row.trim_start().starts_with("::");
+            rows += &if is_command { row.replacen("::", ":·:", 1) } else { row.into_owned() };
+            rows.push('\n');
+        }
+        rows
     }
 
     fn paint(self, style: Style, text: impl Display) -> String {
@@ -101,3 +129,14 @@ impl TerminalStyle {
 
 #[cfg(feature = "command")]
 pub use crate::compat::terminal::*;
+
+#[cfg(test)]
+mod tests {
+    use super::TerminalStyle;
+
+    #[test]
+    fn no_break_turns_a_text_into_a_command_of_github() {
+        let text = format!("{} ::error::x a::b", "w".repeat(95));
+        assert!(TerminalStyle::PLAIN.wrapped("", 2, &text).ends_with("w\n  :·:error::x a::b\n"));
+    }
+}

@@ -1,20 +1,31 @@
 //! Prints the results of a scenario.
 
-use super::failure::verdict_and_commands;
+use super::distributions::distributions;
+use super::failure::{detailed_explanation, explanation_in, hint_at_details, verdict_and_commands};
+use super::story;
 use super::table::section;
-use super::{TerminalStyle, failure_in, table};
-use crate::ScenarioSummary;
+use super::time_line::time_line;
+use super::{TerminalStyle, explanation, table};
 use crate::explanation::{Explanation, NodeNames};
-use crate::formatting::{describe_unheld_time, format_count, format_number, format_time};
+use crate::formatting::{
+    describe_unheld_time, format_count, format_length, format_number, format_time,
+};
+use crate::story::values::fold_runs_of_nodes;
 use crate::tables::overview::describe_held;
 use crate::tables::{self, Text};
+use crate::{KeptRun, ScenarioSummary};
 use interregnum_sim::check::Finding;
-use interregnum_sim::run::latency::Latency;
 use interregnum_sim::run::outcome::{ListedFault, Outcome};
 use interregnum_sim::run::stored_text::kind_named;
 use interregnum_sim::run::verdict::Verdict;
 use std::fmt::Write;
 
+/// The rows that the result of a run may take, so that it fits on one screen with the command and the prompt.
+const MAX_ROWS: usize = 26;
+/// The rows that a story gets in any case.
+const MIN_STORY_ROWS: usize = 6;
+/// If more properties were not exercised, a short result gives only their ids.
+const MAX_NAMED_PROPERTIES: usize = 2;
 /// The highest number of failures that are printed in full.
 const MAX_FAILURES: usize = 3;
 /// The highest number of lanes whose gaps are printed.
@@ -27,52 +38,110 @@ const MAX_LISTED_FAULTS: usize = 20;
 /// Prints the title, the tables and the failures of one scenario.
 #[must_use]
 pub fn summary(style: TerminalStyle, summary: &ScenarioSummary) -> String {
-    let mut text = heading_lines(style, summary, true);
+    let mut text = heading_lines(style, summary);
+    text += &story_of(style, summary, usize::MAX);
+    text += &distributions(style, &summary.distributions);
     if summary.runs > 0 {
         text.extend(tables::of_scenario(summary).iter().map(|table| section(style, table)));
-        if let Some(outcome) = only_run(summary) {
+        if let Some(KeptRun { outcome, .. }) = summary.only_run() {
             write_listed_faults(style, outcome, &summary.node_names, &mut text);
         }
         write_counts(style, summary, &mut text);
-        if let Some(outcome) = only_run(summary) {
+        if let Some(KeptRun { outcome, .. }) = summary.only_run() {
             write_unheld_lanes(style, outcome, &mut text);
             write_system_tables(style, outcome, &mut text);
-            let shown = |value: &str| style.printable(&summary.node_names.translate(value));
+            let shown = |value: &str| {
+                style.printable(&summary.node_names.translate(&fold_runs_of_nodes(value)))
+            };
             let drawn = outcome.drawn.iter().map(|(name, value)| (&**name, shown(value)));
             write_wrapped_list(style, "Random choices:", drawn, &mut text);
         } else if summary.runs > 1 {
             write_result_counts(style, summary, &mut text);
         }
     }
-    write_failures(style, summary, &mut text);
-    if summary.runs_to_explain().next().is_none() {
-        let verdict = scenario_verdict(style, summary);
-        let runs = format_count(summary.runs, "run");
-        let held = describe_held(&summary.properties);
-        let _ = writeln!(text, "{verdict}  {held} in {runs}{}", summary.outage_remark());
-    }
-    text
+    text + &ending(style, summary, true)
 }
 
-/// Like [`summary`], but without the tables if a violation is the answer.
+/// Prints the story of the only run or the distributions of many, and then the verdict. A pass fits on one screen.
 #[must_use]
 pub fn brief_summary(style: TerminalStyle, summary: &ScenarioSummary) -> String {
-    if summary.runs_to_explain().next().is_none_or(|run| run.outcome.violation.is_none()) {
-        return self::summary(style, summary);
+    brief_within(style, summary, MAX_ROWS)
+}
+
+/// Like [`brief_summary`], with all moments of the story.
+#[must_use]
+pub fn whole_story(style: TerminalStyle, summary: &ScenarioSummary) -> String {
+    brief_within(style, summary, usize::MAX)
+}
+
+fn brief_within(style: TerminalStyle, summary: &ScenarioSummary, max_rows: usize) -> String {
+    let title = style.bold(style.printable(&summary.case.title));
+    let details = [describe_system(summary), summary.describe_nodes(), summary.describe_seeds()];
+    let details = style.dim(style.printable(&format!("· {}", details.join(" · "))));
+    let heading = style.wrapped("", 2, &format!("{title} {details}")) + "\n";
+    let has_violation = summary.runs_to_explain().any(|run| run.outcome.violation.is_some());
+    let mut end = String::new();
+    if !has_violation {
+        end += &distributions(style, &summary.distributions);
+        for note in tables::untested(summary, MAX_NAMED_PROPERTIES) {
+            end += &style.wrapped("  ", 4, &style.signed(&note));
+        }
     }
-    let mut text = heading_lines(style, summary, false);
-    if summary.runs > 1 {
-        write_result_counts(style, summary, &mut text);
+    if summary.runs > 1 && summary.passed < summary.runs {
+        write_result_counts(style, summary, &mut end);
     }
-    write_failures(style, summary, &mut text);
-    text
+    end += &ending(style, summary, false);
+    let room = max_rows.saturating_sub(heading.lines().count() + end.lines().count());
+    heading + &story_of(style, summary, room) + &end
+}
+
+/// Prints the time line and the story of the only run in `max_rows`, including an empty row after each.
+fn story_of(style: TerminalStyle, summary: &ScenarioSummary, max_rows: usize) -> String {
+    let Some(run) = summary.only_run() else { return String::new() };
+    let Some(story) = summary.story_of(run) else { return String::new() };
+    let mut text = time_line(style, story, &run.outcome, &summary.node_names) + "\n";
+    let notes = story::notes(style, story);
+    let taken = text.lines().count() + notes.lines().count() + 1;
+    let room = max_rows.saturating_sub(taken).max(MIN_STORY_ROWS);
+    let rows_of = |moment: &_| story::moment(style, story, moment).lines().count();
+    let mut moments = story.most_important(room, &rows_of);
+    if moments.len() < story.moments.len() || story.left_out > 0 {
+        moments = story.most_important(room - 1, &rows_of);
+    }
+    for moment in &moments {
+        text += &story::moment(style, story, moment);
+    }
+    let unshown = story.moments.len() - moments.len();
+    let left_out = story.left_out.saturating_add(unshown as u64);
+    if left_out > 0 {
+        let hint = if unshown > 0 { " --verbose tells more." } else { "" };
+        let line = format!(
+            "This story leaves out {} of the run's {}.{hint}",
+            format_count(left_out, "moment"),
+            format_length(run.outcome.virtual_ns)
+        );
+        text += &format!("  {}\n", style.dim(line));
+    }
+    text + &notes + "\n"
+}
+
+/// Prints the failures, or else the verdict.
+fn ending(style: TerminalStyle, summary: &ScenarioSummary, is_detailed: bool) -> String {
+    if summary.runs_to_explain().next().is_some() {
+        return failures(style, summary, is_detailed);
+    }
+    let verdict = scenario_verdict(style, summary);
+    let runs = format_count(summary.runs, "run");
+    let held = describe_held(&summary.properties);
+    style.wrapped("", 2, &format!("{verdict}  {held} in {runs}{}", summary.outage_remark()))
 }
 
 /// Prints one line for a scenario that passed, and [`brief_summary`] for any other.
 #[must_use]
 pub fn short_summary(style: TerminalStyle, summary: &ScenarioSummary, quiet: bool) -> String {
     if summary.verdict() != Some(Verdict::Passed) {
-        return brief_summary(style, summary);
+        let path = style.dim(style.printable(&summary.case.path));
+        return format!("{path}\n{}", brief_summary(style, summary));
     }
     if quiet {
         return String::new();
@@ -93,22 +162,16 @@ fn scenario_verdict(style: TerminalStyle, summary: &ScenarioSummary) -> String {
     style.bold(style.signed(&Text::scenario_verdict(summary)))
 }
 
-fn heading_lines(style: TerminalStyle, summary: &ScenarioSummary, with_service: bool) -> String {
+fn heading_lines(style: TerminalStyle, summary: &ScenarioSummary) -> String {
     let scenario = &summary.case;
     let title = style.bold(style.printable(&scenario.title));
     let mut text = format!("{}  {title}\n", scenario_verdict(style, summary));
     let _ = writeln!(text, "  {}", style.printable(&scenario.path));
-    let system = match &scenario.mutant {
-        Some(mutant) => format!("planted bug {mutant}"),
-        None => scenario.system.clone(),
-    };
-    let mut details = vec![system, summary.describe_nodes(), summary.describe_seeds()];
+    let mut details =
+        vec![describe_system(summary), summary.describe_nodes(), summary.describe_seeds()];
     details.push(format_count(summary.events, "event"));
     details.push(format!("{} of {}", format_time(summary.virtual_ns), summary.kind_of_time()));
     let _ = writeln!(text, "  {}", style.dim(details.join(" · ")));
-    if with_service && let Some(service) = describe_service(summary) {
-        let _ = writeln!(text, "  {service}");
-    }
     if summary.expects_failure() {
         let _ = writeln!(text, "  expected: {}", scenario.expectation);
     }
@@ -116,43 +179,11 @@ fn heading_lines(style: TerminalStyle, summary: &ScenarioSummary, with_service: 
     text
 }
 
-/// A system with slow answers does not list such a wait as an outage, but a reader sees it in the timeline.
-const NOTABLE_WAIT_NS: u64 = 500_000_000;
-
-/// Describes when clients of the only run were not served, whatever the reason. All properties can hold while no client
-/// is served.
-fn describe_service(summary: &ScenarioSummary) -> Option<String> {
-    let outcome = only_run(summary)?;
-    let Latency { outages, start_up, .. } = &outcome.latency;
-    let format_millis = |ns: u64| format_time(ns / 1_000_000 * 1_000_000);
-    let total = outages.iter().fold(0_u64, |sum, outage| sum.saturating_add(outage.lasted_ns));
-    let total = format_millis(total);
-    // Of several longest outages, the first is chosen.
-    let Some(longest) = outages.iter().rev().max_by_key(|outage| outage.lasted_ns) else {
-        let is_served = outcome.counts.get("served").is_some_and(|served| *served > 0);
-        let after_start_up =
-            start_up.map(|start| format!(" after {}", format_millis(start.until_ns())));
-        let after_start_up = after_start_up.unwrap_or_default();
-        let wait = outcome.latency.unserved_ns;
-        if is_served && wait >= NOTABLE_WAIT_NS {
-            let wait = format_millis(wait);
-            return Some(format!(
-                "clients were served{after_start_up}, but once had to wait for {wait}"
-            ));
-        }
-        return is_served.then(|| format!("clients were served without an outage{after_start_up}"));
-    };
-    let period =
-        format!("from {} to {}", format_millis(longest.at_ns), format_millis(longest.until_ns()));
-    Some(match outages.len() {
-        1 => format!("no client was served for {total}, {period}"),
-        _ => {
-            let longest = format_millis(longest.lasted_ns);
-            format!(
-                "no client was served for {total} in total; the longest outage took {longest}, {period}"
-            )
-        }
-    })
+fn describe_system(summary: &ScenarioSummary) -> String {
+    match &summary.case.mutant {
+        Some(mutant) => format!("planted bug {mutant}"),
+        None => summary.case.system.clone(),
+    }
 }
 
 /// Prints the targets that the faults in the file hit in the only run.
@@ -194,11 +225,6 @@ fn write_listed_faults(
     if let Some(hidden) = faults.len().checked_sub(MAX_LISTED_FAULTS).filter(|hidden| *hidden > 0) {
         let _ = writeln!(text, "  … and {} more\n", format_number(hidden as u64));
     }
-}
-
-fn only_run(summary: &ScenarioSummary) -> Option<&Outcome> {
-    let run = summary.kept.first().or(summary.example.as_ref())?;
-    (summary.runs == 1).then_some(&run.outcome)
 }
 
 fn write_counts(style: TerminalStyle, summary: &ScenarioSummary, text: &mut String) {
@@ -277,7 +303,8 @@ fn write_result_counts(style: TerminalStyle, summary: &ScenarioSummary, text: &m
 }
 
 /// Prints the failures, and explains the first of each property. The last line is a command line.
-fn write_failures(style: TerminalStyle, summary: &ScenarioSummary, text: &mut String) {
+fn failures(style: TerminalStyle, summary: &ScenarioSummary, is_detailed: bool) -> String {
+    let mut text = String::new();
     let mut explained: Vec<_> = summary.runs_to_explain().collect();
     explained.sort_by_key(|run| summary.explanation(run).is_none());
     let shown_count = explained.len().min(MAX_FAILURES);
@@ -297,11 +324,20 @@ fn write_failures(style: TerminalStyle, summary: &ScenarioSummary, text: &mut St
             && explained[..index]
                 .iter()
                 .any(|earlier| earlier.failure_name() == run.failure_name());
-        text.push_str(&match is_repetition {
-            true => verdict_and_commands(style, run, &only_names),
-            false => failure_in(style, summary, run),
-        });
+        if is_repetition {
+            text += &verdict_and_commands(style, run, &only_names);
+            continue;
+        }
+        let known = explanation_in(summary, run);
+        if is_detailed {
+            text += &detailed_explanation(style, run, &known);
+        } else {
+            text += &explanation(style, run, &known);
+            text += &hint_at_details(style, &known);
+        }
+        text += &verdict_and_commands(style, run, &known);
     }
+    text
 }
 
 #[cfg(test)]
@@ -366,7 +402,7 @@ mod tests {
             planted("b/three", Observed::Held),
             passed("b"),
         ];
-        let text = overview(TerminalStyle::PLAIN, &summaries, Some(Verdict::Failed));
+        let text = overview(TerminalStyle::PLAIN.unwrapped(), &summaries, Some(Verdict::Failed));
         let lines: Vec<_> = text
             .lines()
             .map(|line| line.split_whitespace().collect::<Vec<_>>().join(" "))

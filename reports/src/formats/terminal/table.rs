@@ -75,7 +75,8 @@ pub(super) fn section(style: TerminalStyle, section: &Section) -> String {
     let rows = section.rows.iter().map(|row| row.iter().map(|cell| style.signed(cell)).collect());
     let rows: Vec<_> = rows.collect();
     let table = if rows.is_empty() { String::new() } else { table(style, &columns, &rows) };
-    let notes = section.notes.iter().map(|note| format!("  {}\n", style.signed(note))).collect();
+    let notes =
+        section.notes.iter().map(|note| style.wrapped("  ", 4, &style.signed(note))).collect();
     [table, notes].into_iter().filter(|part| !part.is_empty()).map(|part| part + "\n").collect()
 }
 

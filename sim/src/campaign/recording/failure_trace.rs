@@ -286,8 +286,11 @@ impl Recorder for LineSelector {
     }
 
     fn take_bug(&mut self, line: u64) {
-        if let Some(last) = self.last.back_mut() {
-            last.has_bug |= last.line == line;
+        // The loss of a message is no line of a step.
+        if self.last.back().is_some_and(|last| last.line == line)
+            && let Some(last) = self.last.iter_mut().rfind(|last| last.kind != EventKind::Dropped)
+        {
+            last.has_bug = true;
         }
     }
 

@@ -108,6 +108,7 @@ impl<S: System> Run<'_, S> {
             }
             self.record_start(fault_index, &affected);
             self.apply(Onset { fault_index, kind, affected: &affected, rng });
+            self.show_links();
         }
     }
 
@@ -235,6 +236,7 @@ impl<S: System> Run<'_, S> {
         let affected = state.affected.clone();
         self.record_end(fault_index);
         self.cluster.network.remove_cut(fault_index);
+        self.show_links();
         self.cluster.end_load(Some(fault_index));
         self.cluster.end_old_replies(Some(fault_index), &mut self.timeline);
         self.timeline.link_faults.retain(|fault| fault.fault_index != fault_index);

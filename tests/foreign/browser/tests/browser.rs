@@ -135,7 +135,7 @@ fn the_first_screen_explains_a_random_failure() {
     let file = format!("{ROOT}/docs/examples/random-failure.json");
     let (_folder, file) = report_of(&["run", &file], Exit::Failed);
     let page = chromium.open(&file, "", View { width: 1400, height: 900, ..View::default() });
-    for selector in [".sentence", ".faults", "#step1", "#step3"] {
+    for selector in [".sentence", ".cluster", ".story .fault", ".story [aria-current]"] {
         assert!(is_on_screen(&page, selector), "{selector}");
     }
 }
@@ -180,6 +180,7 @@ fn the_command_line_can_be_copied() {
         "Object.defineProperty(navigator, 'clipboard', \
          { value: { writeText: text => { window.copied = text; return Promise.resolve(); } } })",
     );
+    page.click("details.again > summary");
     page.click("button.copy");
     let copied = page.text("window.copied");
     assert!(copied.starts_with("interregnum replay ") && copied.contains(" --seed 0x"), "{copied}");

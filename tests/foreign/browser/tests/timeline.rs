@@ -10,7 +10,8 @@ use std::path::Path;
 use tempfile::TempDir;
 
 /// Evaluates to a line for each label that is clipped, overlaps another or has another shape than its picture.
-const BAD_LABELS: &str = "[...document.querySelectorAll('.timeline svg[role=img]')].flatMap(svg => {
+const BAD_LABELS: &str = "[...document.querySelectorAll('.timeline svg[role=img]')]
+    .filter(svg => svg.checkVisibility()).flatMap(svg => {
     const frame = svg.getBoundingClientRect();
     const labels = [...svg.querySelectorAll('text')].map(text => [text, text.getBoundingClientRect()])
         .filter(([, box]) => box.width > 0);
@@ -26,7 +27,7 @@ const BAD_LABELS: &str = "[...document.querySelectorAll('.timeline svg[role=img]
 
 /// Evaluates to the visible labels of the first time axis.
 const TIMES: &str = "[...document.querySelector('.timeline').querySelectorAll('[text-anchor=middle]')]
-    .filter(text => text.style.display !== 'none').sort((a, b) => a.getAttribute('x') - b.getAttribute('x'))
+    .filter(text => text.checkVisibility()).sort((a, b) => a.getAttribute('x') - b.getAttribute('x'))
     .map(text => text.textContent.trim()).join(' ')";
 
 /// Runs a scenario and returns the folder of its report.

@@ -2,8 +2,8 @@
 //! similar run that did not fail.
 
 use crate::explanation::{Explanation, NodeNames, Step};
-use crate::failure::values::{names_in, readable, tokens};
 use crate::formatting::{format_count, format_instant, format_time, printable_text};
+use crate::story::values::{names_in, readable, tokens};
 use diagram::Row;
 use interregnum_sim::campaign::recording::FailureRecording;
 use interregnum_sim::cluster::event::EventKind;

@@ -25,7 +25,7 @@ pub(super) fn figures(run: &KeptRun, nodes: u8, names: &NodeNames) -> Markup {
     let outcome = &run.outcome;
     let last_highlight = outcome.highlights.iter().map(|event| event.at_ns).max();
     let end = outcome.virtual_ns.max(last_highlight.unwrap_or(0)).max(1);
-    let periods = Periods::of(run, end);
+    let periods = Periods::of(run, end, names);
     // Shared disks are nodes too. Their numbers follow those of the cluster.
     let nodes = periods.highest_node().map_or(0, |node| u32::from(node) + 1).max(nodes.into());
     let lanes = match nodes {
@@ -59,7 +59,7 @@ pub(super) fn figures(run: &KeptRun, nodes: u8, names: &NodeNames) -> Markup {
         }
         (curves::figures(&periods, outcome, end))
         @for lanes in outcome.lanes.chunk_by(|one, next| one.verb == next.verb) {
-            (holders::figure(lanes, outcome.virtual_ns))
+            (holders::figure(lanes, outcome.virtual_ns, names))
         }
         @for table in &outcome.tables { (system_table(table)) }
         (outages::outages_table(&outcome.latency))

@@ -5,6 +5,7 @@ use crate::explanation::NodeNames;
 use crate::formats::bars::chart::{BAD, DOWN, FAULT, GOOD, PAUSE, RULE};
 use crate::formats::bars::figure::{Figure, Paint, Span};
 use crate::formats::bars::{Bar, BarChart};
+use crate::story::values::fold_runs_of_nodes;
 use interregnum_core::NodeId;
 use interregnum_sim::check::HighlightKind;
 use interregnum_sim::run::outcome::Outcome;
@@ -36,7 +37,7 @@ pub(super) struct Periods<'r> {
 }
 
 impl<'r> Periods<'r> {
-    pub(super) fn of(run: &'r KeptRun, end: u64) -> Self {
+    pub(super) fn of(run: &'r KeptRun, end: u64, names: &NodeNames) -> Self {
         let outcome = &run.outcome;
         let (mut bars, gap) =
             BarChart::of(outcome, end).map_or((Vec::new(), None), |chart| (chart.bars, chart.gap));
@@ -62,7 +63,10 @@ impl<'r> Periods<'r> {
             let is_needed = fault_number(&bar.label).is_some_and(|number| needed.contains(&number));
             let paint =
                 if is_needed { Paint::new("needed for the failure", BAD) } else { ANY_FAULT };
-            Span { label: bar.label, ..paint.span(bar.from, bar.to) }
+            Span {
+                label: names.translate(&fold_runs_of_nodes(&bar.label)),
+                ..paint.span(bar.from, bar.to)
+            }
         });
         Self {
             outcome,

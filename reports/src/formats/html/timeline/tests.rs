@@ -137,7 +137,11 @@ fn a_curve_is_shown_with_faults_and_marks() {
     curve.marks = vec![(6_000_000_000, "rollback to step 40".to_owned())];
     let page = page_with(curve.clone(), &crash);
     let values = "11 nats at first, 2.5 nats at the end, between 2.5 and 11 nats";
-    assert_eq!(page.matches(values).count(), 2, "in the caption and for screen readers: {page}");
+    assert_eq!(
+        page.matches(values).count(),
+        3,
+        "in the caption, and for screen readers in both widths: {page}"
+    );
     assert!(has_label(&page, "rollback to step 40"), "{page}");
     assert!(has_label(&page, "fault 0: crash on {n1}"), "{page}");
     assert!(!page.contains("logarithmic"), "{page}");

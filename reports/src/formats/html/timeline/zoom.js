@@ -3,7 +3,7 @@ for (const figure of document.querySelectorAll('figure.timeline')) {
   const MAX_ZOOM = 64;
   const svg = figure.querySelector('.scroll svg');
   const [first, last] = figure.dataset.times.split(' ').map(Number);
-  const [left, width] = figure.dataset.axis.split(' ').map(Number);
+  const [left, width] = svg.parentElement.dataset.axis.split(' ').map(Number);
   const right = left + width, all = selector => [...svg.querySelectorAll(selector)];
   const number = (element, name) => Number(element.getAttribute(name));
   const set = (element, values) => Object.entries(values).forEach(([name, value]) => element.setAttribute(name, value));
@@ -76,6 +76,25 @@ for (const figure of document.querySelectorAll('figure.timeline')) {
     }
   };
 
+  // A line marks the moment at which the story stands.
+  let momentAt = null;
+  const cursors = [...figure.querySelectorAll('.wide, .narrow')].map(frame => {
+    const picture = frame.querySelector('svg'), [start, extent] = frame.dataset.axis.split(' ').map(Number);
+    const path = picture.appendChild(document.createElementNS(svg.namespaceURI, 'path'));
+    return { path, start, extent, height: picture.viewBox.baseVal.height, isZoomed: picture === svg };
+  });
+  const drawCursors = () => {
+    for (const { path, start, extent, height, isZoomed } of cursors) {
+      const unzoomed = start + (momentAt - first) / (last - first) * extent, x = isZoomed ? place(unzoomed) : unzoomed;
+      const isShown = momentAt !== null && x >= start && x <= start + extent;
+      set(path, { class: 'cursor', d: isShown ? `M${x} 0V${height - 200}` : '' });
+    }
+  };
+  figure.addEventListener('moment', event => {
+    momentAt = event.detail;
+    drawCursors();
+  });
+
   const actions = [
     ['Zoom in', '+', () => zoom(from + length / 2, length / 2), () => length > 1 / MAX_ZOOM],
     ['Zoom out', '−', () => zoom(from + length / 2, length * 2), () => length < 1],
@@ -93,6 +112,7 @@ for (const figure of document.querySelectorAll('figure.timeline')) {
     from = clamp(middle - length / 2, 0, 1 - length);
     drawBars();
     drawTimes();
+    drawCursors();
     enable();
   };
   enable();

@@ -45,21 +45,14 @@ pub(crate) struct CompletedRecovery {
 impl StageTimes {
     /// Returns the time that the recovery needed for each stage. It is `None` if the stage was not seen or came before
     /// the previous one.
-    pub(crate) fn stages(
-        self,
-        running_at: Option<TrueTime>,
-    ) -> [(&'static str, Option<String>); 3] {
+    fn stages(self, running_at: Option<TrueTime>) -> [Option<String>; 3] {
         let mut previous_at = self.fault_at;
-        let mut stage = |name, at: Option<TrueTime>| {
+        let stage = |at: Option<TrueTime>| {
             let took = previous_at.zip(at).filter(|(previous_at, at)| previous_at <= at);
             previous_at = at.or(previous_at);
-            (name, took.map(|(previous_at, at)| to_millis(at.since(previous_at))))
+            took.map(|(previous_at, at)| to_millis(at.since(previous_at)))
         };
-        [
-            stage("accused", self.accused_at),
-            stage("formed", self.formed_at),
-            stage("running", running_at),
-        ]
+        [self.accused_at, self.formed_at, running_at].map(stage)
     }
 
     /// Returns a row of the table: the epoch, these times, and the three last cells.
@@ -71,7 +64,7 @@ impl StageTimes {
     ) -> Vec<String> {
         let fault_at =
             self.fault_at.map(|at| to_millis(at.since(TrueTime::ZERO))).unwrap_or_default();
-        let stages = self.stages(running_at).map(|(_, took)| took.unwrap_or_else(|| "-".into()));
+        let stages = self.stages(running_at).map(|took| took.unwrap_or_else(|| "-".into()));
         [epoch, fault_at].into_iter().chain(stages).chain(rest).collect()
     }
 }

@@ -1,6 +1,6 @@
 //! Collects the counters of a run, and the data for its timelines.
 
-use super::recoveries::{CompletedRecovery, RecoveryHistory, StageTimes};
+use super::recoveries::{CompletedRecovery, RecoveryHistory, StageTimes, to_millis};
 use crate::checks::evidence::{RostersByEpoch, sent_message};
 use crate::process::Process;
 use crate::settings::RecoverySettings;
@@ -8,6 +8,7 @@ use interregnum_core::recovery::{Command, Epoch, Message, Record, Reply};
 use interregnum_sim::check::{ReportTable, RoleLane};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
+use interregnum_sim::system::{Measure, MeasureUnit, RunTotals};
 
 /// The counters of a run. This check judges nothing.
 #[derive(Clone, Debug, Default)]
@@ -44,6 +45,8 @@ pub(crate) struct RecoveryCounts {
     /// epoch to the first step of the next, or longer than `patience` between two steps of one epoch.
     standstill_count: u64,
     total_standstill: Span,
+    /// The longest of them, apart from the start of the job.
+    longest_standstill: Span,
     /// The number of faults that led to an accusation, and the total time from fault to accusation.
     accused_count: u64,
     total_until_accused: Span,
@@ -65,8 +68,22 @@ pub(crate) const COUNTERS: &[&str] = &[
     "accused",
     "until_accused_us",
     "unnoticed",
+    "max_stood_still_us",
     super::roles::SEPARATE_LEADERS,
 ];
+
+/// Returns what operators ask about a run.
+pub(crate) fn measures(run: RunTotals<'_>) -> Vec<Measure> {
+    let longest = Span::micros(run.get("max_stood_still_us"));
+    let lasted_us = (run.lasted.as_nanos() / 1_000).max(1);
+    let advanced_us = lasted_us.saturating_sub(run.get("stood_still_us"));
+    let share = Span::nanos(advanced_us).mul_div_floor(1_000_000, lasted_us).as_nanos();
+    vec![
+        Measure::new("Longest time of a recovery", MeasureUnit::Ns, longest.as_nanos()),
+        Measure::new("Lost steps", MeasureUnit::Count, run.get("lost_steps")),
+        Measure::new("Time in which the job advanced", MeasureUnit::Ppm, share),
+    ]
+}
 
 impl RecoveryCounts {
     pub(crate) fn new(settings: &RecoverySettings, scenario: &Scenario) -> Self {
@@ -87,6 +104,9 @@ impl RecoveryCounts {
     }
 
     fn end_standstill(&mut self, now: TrueTime) {
+        if self.standstill_count > 0 {
+            self.longest_standstill = self.longest_standstill.max(now.since(self.last_step_at));
+        }
         self.standstill_count += 1;
         self.total_standstill = self.total_standstill + now.since(self.last_step_at);
     }
@@ -123,14 +143,14 @@ impl RecoveryCounts {
         let last_step = std::mem::replace(&mut self.latest_step, step);
         self.epoch_count += 1;
         self.end_standstill(now);
-        self.last_step_at = now;
+        let stood_still = now.since(std::mem::replace(&mut self.last_step_at, now));
         let Some(roster) = self.rosters.get(epoch) else { return };
         let nodes_now = roster.working_nodes();
         let nodes_before = std::mem::replace(&mut self.working_nodes, nodes_now);
         if nodes_before.is_empty() {
             let nodes = format!("{nodes_now} begin");
             let stage_times = StageTimes::default();
-            report.highlight(None, HighlightKind::Rose, format!("{epoch}: {nodes}"));
+            report.highlight(None, HighlightKind::Rose, format!("the job begins on {nodes_now}"));
             let first = CompletedRecovery {
                 epoch,
                 nodes,
@@ -154,13 +174,12 @@ impl RecoveryCounts {
             (false, true) => format!("{nodes_now} with {new_nodes}"),
             (false, false) => format!("{new_nodes} in place of {left_nodes}"),
         };
-        let mut summary =
-            format!("{epoch}: {nodes} go on from step {step}, {lost_steps} steps back");
+        let summary = format!(
+            "the job goes on from step {step} in {epoch}, after {} without a step; lost steps: {lost_steps}",
+            to_millis(stood_still)
+        );
         let recovery =
             CompletedRecovery { epoch, nodes, step, lost_steps, stage_times, running_at: now };
-        for (stage, took) in stage_times.stages(Some(now)) {
-            summary += &took.map_or_else(String::new, |took| format!("; {stage} after {took}"));
-        }
         report.highlight(None, HighlightKind::Rose, summary);
         self.recoveries.on_epoch_begin(recovery, roster);
     }
@@ -264,6 +283,7 @@ impl Check<Process> for RecoveryCounts {
                 self.total_until_accused + unnoticed.map_or(Span::ZERO, |at| self.now.since(at)),
             ),
             u64::from(unnoticed.is_some()),
+            micros(self.longest_standstill.max(standstill.unwrap_or_default())),
         ];
         COUNTERS.iter().copied().zip(counts).collect()
     }

@@ -40,6 +40,23 @@ impl SlowestRank {
         steps.total = steps.total + time;
         steps.longest = steps.longest.max(time);
     }
+
+    /// If one rank is clearly slower than the others, returns its number, its node, its mean step and that of the others.
+    fn slowest(&self) -> Option<[String; 4]> {
+        let mut ranks = Vec::from_iter(self.steps.iter());
+        ranks.sort_by_key(|(_, steps)| steps.mean());
+        let ((rank, node), slowest) = ranks.pop()?;
+        let (_, median) = ranks.get(ranks.len().saturating_sub(1) / 2)?;
+        let are_many = slowest.count.min(median.count) >= ENOUGH_STEPS;
+        // A single step may take three times as long as another one.
+        let limit =
+            if are_many { median.mean().mul_div_ceil(5, 4) } else { median.longest.times(3) };
+        if slowest.mean() <= limit {
+            return None;
+        }
+        let [own, usual] = [slowest, median].map(|steps| to_millis(steps.mean()));
+        Some([rank.0.to_string(), node.to_string(), own, usual])
+    }
 }
 
 impl Check<Process> for SlowestRank {
@@ -73,27 +90,20 @@ impl Check<Process> for SlowestRank {
         Vec::new()
     }
 
+    fn finish(&mut self, _: View<'_, Process>, report: &mut Report) {
+        let Some([rank, node, own, usual]) = self.slowest() else { return };
+        let words = format!("rank {rank} on {node} is slow: its steps take {own}, and not {usual}");
+        report.highlight(None, HighlightKind::Fell, words);
+    }
+
     fn tables(&self) -> Vec<ReportTable> {
-        let mut ranks = Vec::from_iter(self.steps.iter());
-        ranks.sort_by_key(|(_, steps)| steps.mean());
-        let Some(((rank, node), slowest)) = ranks.pop() else { return Vec::new() };
-        let Some((_, median)) = ranks.get(ranks.len().saturating_sub(1) / 2) else {
-            return Vec::new();
-        };
-        let are_many = slowest.count.min(median.count) >= ENOUGH_STEPS;
-        // A single step may take three times as long as another one.
-        let limit =
-            if are_many { median.mean().mul_div_ceil(5, 4) } else { median.longest.times(3) };
-        if slowest.mean() <= limit {
-            return Vec::new();
-        }
-        let [own, usual] = [slowest, median].map(|steps| to_millis(steps.mean()));
+        let Some(row) = self.slowest() else { return Vec::new() };
         vec![ReportTable {
             title: "Slowest rank".to_owned(),
             columns: ["Rank", "Node", "Mean step", "Median of the others"]
                 .map(str::to_owned)
                 .into(),
-            rows: vec![vec![rank.0.to_string(), node.to_string(), own, usual]],
+            rows: vec![row.into()],
             left_out: 0,
         }]
     }

@@ -41,16 +41,20 @@ impl Check<Process> for WaitsForNodes {
         EventKinds::of(&[EventKind::Fired, EventKind::Asked])
     }
 
-    fn observe(&mut self, _: &Event<'_, Process>, view: View<'_, Process>, _: &mut Report) {
+    fn observe(&mut self, _: &Event<'_, Process>, view: View<'_, Process>, report: &mut Report) {
         let now = view.now();
         if now.since(self.last_look) < self.interval {
             return;
         }
         let previous_look = std::mem::replace(&mut self.last_look, now);
         let Some(shortage) = find_shortage(&self.settings, &self.scenario, view) else { return };
-        if let Some((last, _, until)) = self.waits.last_mut()
+        if let Some((last, from, until)) = self.waits.last_mut()
             && (*last, *until) == (shortage, previous_look)
         {
+            if from == until {
+                let words = format!("the job waits for {}: {}", shortage.nodes, shortage.cause);
+                report.highlight(None, HighlightKind::Fell, words);
+            }
             *until = now;
             return;
         }

@@ -200,6 +200,11 @@ impl Page {
         self.tab.click_point(point).expect("a click");
     }
 
+    /// Presses a key, such as `ArrowRight`.
+    pub(crate) fn press(&self, key: &str) {
+        self.tab.press_key(key).expect("a key");
+    }
+
     /// Everything that was asked for besides the page itself.
     pub(crate) fn requests(&self) -> Vec<String> {
         let seen = self.seen.lock().unwrap();

@@ -1,6 +1,9 @@
 //! Makes the `Debug` texts of machines readable, and finds names in them.
 
-use crate::formatting::shortened;
+use crate::formatting::{format_length, shortened};
+use interregnum_core::{LocalTime, Span};
+use interregnum_sim::run::stored_text::node_number;
+use interregnum_sim::scenario::Duration;
 use std::collections::BTreeSet;
 
 /// The number of characters in which the end of a value is searched.
@@ -9,6 +12,10 @@ const MAX_SENTENCE_CHARS: usize = 800;
 /// The number of characters of a text that are read.
 const MAX_READ_CHARS: usize = 20_000;
 const MAX_WORDS: usize = 400;
+/// A reading of a clock that is farther from the present comes from another node, or from before a power failure.
+const MAX_CLOCK_DISTANCE: Span = Span::secs(3_600);
+/// The fewest consecutive nodes that are written as a range.
+const MIN_RUN_OF_NODES: usize = 5;
 
 /// Splits a text into words and the single characters between them.
 pub(crate) fn tokens(text: &str) -> impl Iterator<Item = &str> {
@@ -38,7 +45,7 @@ pub(crate) fn names_in(text: &str) -> impl Iterator<Item = String> {
         }
         let label = std::mem::take(&mut label);
         let token = short_number(token);
-        let is_node = interregnum_sim::run::stored_text::node_number(&token).is_some();
+        let is_node = node_number(&token).is_some();
         match token.parse::<u64>() {
             Ok(..1000) if label == "client" => None,
             Ok(..1000) if !label.is_empty() => Some(format!("{label} {token}")),
@@ -49,7 +56,7 @@ pub(crate) fn names_in(text: &str) -> impl Iterator<Item = String> {
 }
 
 /// Returns the first words of a program's data or line. Unlike names, they need no digit.
-pub(super) fn words_in(bytes: &[u8]) -> Vec<String> {
+pub(crate) fn words_in(bytes: &[u8]) -> Vec<String> {
     let read = &bytes[..bytes.len().min(MAX_READ_CHARS)];
     let words = read.split(|byte| !byte.is_ascii_alphanumeric() && !b"_-".contains(byte));
     let is_telling =
@@ -62,7 +69,7 @@ pub(super) fn words_in(bytes: &[u8]) -> Vec<String> {
 }
 
 /// Returns the words between quotes, which are keys and values rather than the words of a check.
-pub(super) fn quoted_words_in(text: &str) -> Vec<String> {
+pub(crate) fn quoted_words_in(text: &str) -> Vec<String> {
     let mut words = Vec::new();
     for quoted in text.split(['"', '`']).skip(1).step_by(2) {
         words.extend(words_in(quoted.replace("\\n", " ").as_bytes()));
@@ -114,6 +121,27 @@ pub(crate) fn cut(text: &str, max_chars: usize, names: &BTreeSet<String>) -> Str
     cut + if has_gap { " …" } else { "" }
 }
 
+/// Closes the brackets that a cut has left open.
+pub(crate) fn with_closed_brackets(mut text: String) -> String {
+    let mut closers = Vec::new();
+    for sign in text.chars() {
+        match sign {
+            '(' => closers.push(')'),
+            '[' => closers.push(']'),
+            '{' => closers.push('}'),
+            // The cut may have removed the ends of inner brackets.
+            ')' | ']' | '}' => {
+                if let Some(index) = closers.iter().rposition(|closer| *closer == sign) {
+                    closers.truncate(index);
+                }
+            }
+            _ => {}
+        }
+    }
+    text.extend(closers.into_iter().rev());
+    text
+}
+
 /// Splits a time such as `2.5031ms` into its whole part, its decimals and its unit.
 fn split_time(token: &str) -> Option<(&str, &str, &str)> {
     let number = token.strip_suffix('s')?.trim_end_matches(['m', 'u', 'n']);
@@ -124,7 +152,7 @@ fn split_time(token: &str) -> Option<(&str, &str, &str)> {
 }
 
 /// Rounds the times in a text down to milliseconds, or keeps the decimals that tell a time from another one in the text.
-pub(super) fn round_times(text: &str) -> String {
+pub(crate) fn round_times(text: &str) -> String {
     let times: Vec<_> = tokens(text).filter_map(split_time).collect();
     let rounded = |token| {
         let (whole, decimals, unit) = split_time(token)?;
@@ -141,13 +169,89 @@ pub(super) fn round_times(text: &str) -> String {
     tokens(text).map(|token| rounded(token).unwrap_or_else(|| token.to_owned())).collect()
 }
 
+/// Replaces each reading of a monotonic clock, such as `@266932.296s`, by its distance from the reading `now`. A reading
+/// of another clock stays, so that the reader can compare it with the next one.
+pub(crate) fn with_relative_times(text: &str, now: Option<LocalTime>) -> String {
+    let mut pieces = text.split('@');
+    let mut result = pieces.next().unwrap_or_default().to_owned();
+    for piece in pieces {
+        let token = tokens(piece).next().unwrap_or_default();
+        let reading = split_time(token).and_then(|_| token.parse::<Duration>().ok());
+        let Some(reading) = reading.map(|time| time.0.as_nanos()) else {
+            result = result + "@" + piece;
+            continue;
+        };
+        let until = ["until: ", "until "].into_iter().find(|word| result.ends_with(word));
+        let now = now.filter(|now| now.0.abs_diff(reading) <= MAX_CLOCK_DISTANCE.as_nanos());
+        let words = match now {
+            None => format!("@{token}"),
+            Some(now) if reading < now.0 => format!("{} ago", format_length(now.0 - reading)),
+            Some(now) if let Some(until) = until => {
+                result.truncate(result.len() - until.len());
+                format!("for another {}", format_length(reading - now.0))
+            }
+            Some(now) => format!("in {}", format_length(reading - now.0)),
+        };
+        result = result + &words + &piece[token.len()..];
+    }
+    result
+}
+
+/// Leaves out each label that the first letter of its value repeats: `ballot: b2.n4` becomes `b2.n4`.
+pub(crate) fn without_obvious_labels(text: &str) -> String {
+    let tokens = Vec::from_iter(tokens(text));
+    let mut result = String::new();
+    let mut rest = &tokens[..];
+    while let [token, following @ ..] = rest {
+        if let [":", " ", value, ..] = following
+            && let [letter, b'0'..=b'9', ..] = value.as_bytes()
+            && letter.is_ascii_lowercase()
+            && token.as_bytes()[0] == *letter
+            && token.bytes().all(|byte| byte.is_ascii_lowercase())
+        {
+            rest = &following[2..];
+        } else {
+            result += token;
+            rest = following;
+        }
+    }
+    result
+}
+
+/// Writes a long list of consecutive nodes as a range: `n0 to n63`.
+pub(crate) fn fold_runs_of_nodes(text: &str) -> String {
+    let tokens = Vec::from_iter(tokens(text));
+    let number = |index: usize| {
+        let token = tokens.get(index).filter(|token| !token.contains('/'))?;
+        node_number(token).map(usize::from)
+    };
+    let mut result = String::new();
+    let mut index = 0;
+    while index < tokens.len() {
+        let mut last = index;
+        while let Some(node) = number(last)
+            && tokens[last + 1..].starts_with(&[",", " "])
+            && number(last + 3) == Some(node + 1)
+        {
+            last += 3;
+        }
+        result += tokens[index];
+        if (last - index) / 3 + 1 >= MIN_RUN_OF_NODES {
+            result = result + " to " + tokens[last];
+            index = last;
+        }
+        index += 1;
+    }
+    result
+}
+
 /// Returns the names of the types and variants in a value, such as `Accept`.
-pub(super) fn variants(text: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn variants(text: &str) -> impl Iterator<Item = &str> {
     tokens(text).filter(|word| word.starts_with(char::is_uppercase))
 }
 
 /// Makes a sentence of a check readable. A test with a single key has the key `()`.
-pub(super) fn sentence(text: &str, names: &BTreeSet<String>) -> String {
+pub(crate) fn sentence(text: &str, names: &BTreeSet<String>) -> String {
     round_times(&cut(&readable(text).replace(" on () ", " "), MAX_SENTENCE_CHARS, names))
 }
 
@@ -230,6 +334,27 @@ fn has_one_value(content: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn readings_of_clocks_become_distances() {
+        let now = Some(LocalTime(100_000_000_000_000));
+        for (text, shown) in [
+            ("Elected {until: @100002.98s}", "Elected {for another 2.98s}"),
+            ("due @100001s, was @99999.5s", "due in 1s, was 500ms ago"),
+            ("until @7s", "until @7s"),
+            ("disk@n3 me@ @", "disk@n3 me@ @"),
+        ] {
+            assert_eq!(with_relative_times(text, now), shown);
+        }
+    }
+
+    #[test]
+    fn lists_of_nodes_and_labels_are_shortened() {
+        let nodes = "{n0, n1, n2, n3, n4, n6, n7} and n8, n9/p1";
+        assert_eq!(fold_runs_of_nodes(nodes), "{n0 to n4, n6, n7} and n8, n9/p1");
+        let message = "Accept {ballot: b1.n3, slot: s1, chosen_upto: s0, size: 3}";
+        assert_eq!(without_obvious_labels(message), "Accept {b1.n3, s1, chosen_upto: s0, size: 3}");
+    }
 
     #[test]
     fn names_that_only_repeat_a_field_are_left_out() {

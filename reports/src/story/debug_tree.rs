@@ -92,7 +92,7 @@ fn sorted(text: &str) -> String {
 }
 
 /// Makes a value readable in about `max_chars`. Collections lose items before a struct loses a field.
-pub(super) fn abridged(text: &str, max_chars: usize, names: &BTreeSet<String>) -> String {
+pub(crate) fn abridged(text: &str, max_chars: usize, names: &BTreeSet<String>) -> String {
     let with_items = |kept| readable(&pruned(text, kept, names, 0));
     let fitting = [32, 4, 2].into_iter().map(with_items).find(|short| short.len() <= max_chars);
     fitting.unwrap_or_else(|| cut(&with_items(1), max_chars, names))
@@ -106,19 +106,19 @@ pub fn outline(state: &str) -> String {
 
 /// A part of a state that differs. An added part has no old text, and a removed one no new text.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Change<'t> {
+pub(crate) struct Change<'t> {
     /// Such as `log.entries[7].term`.
     path: String,
     /// The length of the path before its last field.
     parent_length: usize,
     /// The path without indices and keys.
-    pub(super) field: String,
+    pub(crate) field: String,
     old: &'t str,
     new: &'t str,
 }
 
 /// Returns the differences between two states. The order of sets and maps is none.
-pub(super) fn changes<'t>(old: &'t str, new: &'t str) -> Vec<Change<'t>> {
+pub(crate) fn changes<'t>(old: &'t str, new: &'t str) -> Vec<Change<'t>> {
     let mut found = Vec::new();
     Change::default().compare_keyed((items(old), items(new)), true, 0, &mut found);
     found
@@ -228,7 +228,7 @@ impl<'t> Change<'t> {
     }
 
     /// Returns true if something was removed, or a number went down.
-    pub(super) fn is_loss(&self) -> bool {
+    pub(crate) fn is_loss(&self) -> bool {
         let numbers = self.old.parse::<i128>().ok().zip(self.new.parse().ok());
         self.new.is_empty() || numbers.is_some_and(|(old, new)| old > new)
     }
@@ -267,7 +267,7 @@ impl<'t> Change<'t> {
 }
 
 /// Names each changed field. Of many similar changes, gives the first, the last and one with one of `names`.
-pub(super) fn describe(changes: &[Change<'_>], names: &BTreeSet<String>) -> String {
+pub(crate) fn describe(changes: &[Change<'_>], names: &BTreeSet<String>) -> String {
     let mut fields = BTreeMap::<_, Vec<_>>::new();
     for (index, change) in changes.iter().enumerate() {
         let own = change.path.is_empty().then_some(index);

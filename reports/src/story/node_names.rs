@@ -4,10 +4,10 @@
 //! under test are never searched for nodes, because `n1` may be a key or a field there.
 
 use super::values::tokens;
-use interregnum_core::{NodeId, NodeSet};
+use interregnum_core::{NodeId, NodeSet, ProcessId};
 use interregnum_sim::cluster::event::EventKind;
 use interregnum_sim::run::outcome::{Outcome, TraceLine, Violation};
-use interregnum_sim::run::stored_text::{Statement, node_number};
+use interregnum_sim::run::stored_text::{Statement, node_number, part_number};
 use interregnum_sim::system::NodeKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -60,7 +60,7 @@ impl NodeNames {
     }
 
     /// Returns a set such as `{bank-0, shop-1}`.
-    pub(super) fn of_set(&self, nodes: NodeSet) -> String {
+    pub(crate) fn of_set(&self, nodes: NodeSet) -> String {
         let names = Vec::from_iter(nodes.iter().map(|node| self.of_node(node)));
         format!("{{{}}}", names.join(", "))
     }
@@ -83,7 +83,7 @@ impl NodeNames {
     }
 
     /// Returns the sentence of a failure.
-    pub(super) fn describe_failure(&self, violation: &Violation) -> String {
+    pub(crate) fn describe_failure(&self, violation: &Violation) -> String {
         match violation.statement() {
             Statement::Panic { process, message } => {
                 format!("{}: {message}", self.of_process(process))
@@ -127,5 +127,54 @@ impl NodeNames {
         let clauses = Vec::from_iter(names.iter().map(|(node, name)| format!("{name} is {node}")));
         (!clauses.is_empty())
             .then(|| format!("In values and exported traces, {}.", clauses.join(", ")))
+    }
+}
+
+/// The names of nodes, and of the processes on each node.
+#[derive(Clone, Copy)]
+pub(crate) struct Names<'n> {
+    pub(crate) nodes: &'n NodeNames,
+    pub(crate) parts: &'n [&'static str],
+}
+
+impl Names<'_> {
+    /// Returns `n1/store`, or the name of the node if it has only one process.
+    pub(crate) fn of_process(self, process: ProcessId) -> String {
+        self.of_actor(&process.to_string())
+    }
+
+    /// Like [`Self::of_process`], for a process or a client as a trace writes it.
+    pub(crate) fn of_actor(self, actor: &str) -> String {
+        let part = part_number(actor).and_then(|part| self.parts.get(usize::from(part)));
+        match node_number(actor).zip(part) {
+            Some((node, part)) if self.parts.len() > 1 => {
+                format!("{}/{part}", self.nodes.of_node(NodeId(node)))
+            }
+            _ => self.nodes.of_process(actor).to_owned(),
+        }
+    }
+
+    /// Names the processes that a text gives as `n1/p2`.
+    pub(crate) fn with_processes(self, text: &str) -> String {
+        if self.parts.len() < 2 {
+            return text.to_owned();
+        }
+        let mut named = String::new();
+        for token in tokens(text) {
+            named += &if token.contains("/p") { self.of_actor(token) } else { token.to_owned() };
+        }
+        named
+    }
+
+    /// Names the nodes and processes in a clause of a system or a check. Sets of nodes lose their braces.
+    pub(crate) fn in_clause(self, clause: &str) -> String {
+        let mut words = self.with_processes(clause);
+        while let Some(start) = words.find("{n")
+            && let Some(length) = words[start..].find('}')
+        {
+            words.remove(start + length);
+            words.remove(start);
+        }
+        self.nodes.translate(&words)
     }
 }

@@ -1,0 +1,65 @@
+// Plays a story with a slider, a button and the arrow keys. See player.rs for its structure.
+const players = [];
+for (const player of document.querySelectorAll('.player:has(.stage)')) {
+  const MILLISECONDS_PER_MOMENT = 1200;
+  const list = player.querySelector('.story'), moments = [...list.children], last = moments.length - 1;
+  const now = player.querySelector('.now');
+  const timeLines = player.closest('article').querySelectorAll(':scope > figure.timeline');
+  const play = make('button', { type: 'button', textContent: 'Play' });
+  const slider = make('input', { type: 'range', min: 0, max: last });
+  const label = make('label');
+  label.append(make('span', { className: 'unseen', textContent: 'Moment of the story' }), slider);
+  const controls = make('div', { className: 'controls' });
+  controls.append(play, label);
+  now.before(controls);
+  let current = moments.findIndex(moment => moment.ariaCurrent), timer = null;
+
+  const show = index => {
+    moments[current].ariaCurrent = null;
+    current = Math.max(0, Math.min(last, index));
+    const moment = moments[current], scene = JSON.parse(moment.dataset.scene);
+    moment.ariaCurrent = 'step';
+    player.querySelectorAll('.node').forEach((node, nth) => {
+      node.dataset.condition = scene.nodes[nth].condition;
+      for (const [name, text] of Object.entries(scene.nodes[nth])) node.querySelector(`.${name}`).textContent = text;
+    });
+    player.querySelectorAll('.link').forEach((link, nth) => link.setAttribute('class', scene.links[nth]));
+    player.querySelector('p.cut').textContent = scene.cut;
+    [...now.children].forEach((part, nth) => { part.textContent = moment.children[nth].textContent; });
+    slider.value = current;
+    slider.ariaValueText = moment.textContent;
+    // Only the list scrolls, and not the page.
+    list.scrollTop = moment.offsetTop - (list.clientHeight - moment.offsetHeight) / 2;
+    timeLines.forEach(figure => figure.dispatchEvent(new CustomEvent('moment', { detail: Number(moment.dataset.at) })));
+  };
+  const pause = () => {
+    clearInterval(timer);
+    timer = null;
+    play.textContent = 'Play';
+  };
+  const goTo = index => {
+    pause();
+    show(index);
+  };
+  play.addEventListener('click', () => {
+    if (timer !== null) return pause();
+    show(current === last ? 0 : current + 1);
+    play.textContent = 'Pause';
+    timer = setInterval(() => (current + 1 >= last ? goTo(last) : show(current + 1)), MILLISECONDS_PER_MOMENT);
+  });
+  slider.addEventListener('input', () => goTo(Number(slider.value)));
+  moments.forEach((moment, index) => moment.addEventListener('click', () => goTo(index)));
+  players.push({ player, move: steps => goTo(current + steps) });
+  show(current);
+}
+// The keys move the story that has the focus. If nothing has it, they move the first story on the screen.
+document.addEventListener('keydown', event => {
+  const steps = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
+  if (!steps || event.altKey || event.ctrlKey || event.metaKey) return;
+  const isOnScreen = ({ top, bottom }) => bottom > 0 && top < innerHeight;
+  const isMeant = ({ player }) => (event.target === document.body ? isOnScreen(player.getBoundingClientRect()) : player.contains(event.target));
+  const meant = players.find(isMeant);
+  if (!meant) return;
+  event.preventDefault();
+  meant.move(steps);
+});

@@ -1,0 +1,172 @@
+//! Shows a story that the reader can play: a picture of the cluster beside the list of moments.
+//!
+//! The picture is drawn for one moment. Each item of the list carries the state of the cluster at its time, from which `player.js`
+//! redraws the picture.
+
+use crate::formatting::{abridged, format_count};
+use crate::story::scene::{MAX_NODES, NodeHistory};
+use crate::story::{Moment, MomentKind, Story};
+use interregnum_sim::run::outcome::Outcome;
+use maud::{Markup, html};
+use serde::Serialize;
+
+/// The most roles that are named at one node.
+const MAX_ROLES: usize = 2;
+const MAX_ROLE_CHARS: usize = 24;
+
+/// The picture at one moment.
+#[derive(Serialize)]
+struct Scene {
+    nodes: Vec<NodeScene>,
+    /// For each pair of nodes, the class of its line.
+    links: Vec<&'static str>,
+    /// The cut links in words.
+    cut: String,
+}
+
+#[derive(Serialize)]
+struct NodeScene {
+    condition: &'static str,
+    roles: String,
+    description: String,
+}
+
+/// Returns the pairs of indices of all nodes.
+fn pairs(count: usize) -> impl Iterator<Item = (usize, usize)> {
+    (0..count).flat_map(move |one| (one + 1..count).map(move |other| (one, other)))
+}
+
+impl Scene {
+    fn at(at_ns: u64, story: &Story, outcome: &Outcome, nodes: &[&NodeHistory]) -> Self {
+        let mut scene = Self { nodes: Vec::new(), links: Vec::new(), cut: String::new() };
+        for history in nodes {
+            let roles = story.roles_at(outcome, history.node, at_ns);
+            let named = roles.iter().take(MAX_ROLES).map(|role| abridged(role, MAX_ROLE_CHARS));
+            let mut named = Vec::from_iter(named);
+            if roles.len() > MAX_ROLES {
+                named.push(format!("{} more", roles.len() - MAX_ROLES));
+            }
+            scene.nodes.push(NodeScene {
+                condition: history.condition_at(at_ns).words(),
+                roles: named.join(", "),
+                description: history.description_at(at_ns).to_owned(),
+            });
+        }
+        let cut_links = story.cut_links_at(at_ns);
+        let mut words = Vec::new();
+        for (one, other) in pairs(nodes.len()).map(|(one, other)| (nodes[one], nodes[other])) {
+            let forth = cut_links.contains(&(one.node, other.node));
+            let back = cut_links.contains(&(other.node, one.node));
+            let (class, arrow) = match (forth, back) {
+                (true, true) => ("link cut", "↔"),
+                (true, false) => ("link cut one-way", "→"),
+                (false, true) => ("link cut one-way", "←"),
+                (false, false) => ("link", ""),
+            };
+            scene.links.push(class);
+            if !arrow.is_empty() {
+                words.push(format!("{}\u{a0}{arrow}\u{a0}{}", one.name, other.name));
+            }
+        }
+        if !words.is_empty() {
+            scene.cut = format!("Cut links: {}", words.join(", "));
+        }
+        scene
+    }
+}
+
+/// Returns the sine of an angle in degrees, in thousandths. Bhaskara's formula is wrong by at most 2 of them.
+fn sine(degrees: usize) -> isize {
+    let half = (degrees % 180).cast_signed();
+    let value = 4_000 * half * (180 - half) / (40_500 - half * (180 - half));
+    if degrees % 360 < 180 { value } else { -value }
+}
+
+/// Returns the place of a node on a ring, in per cent of the picture's width and height.
+fn place(index: usize, count: usize) -> (isize, isize) {
+    let degrees = 360 * index / count;
+    match count {
+        1 => (50, 50),
+        2 => [(20, 50), (80, 50)][index],
+        3 => [(50, 20), (82, 78), (18, 78)][index],
+        _ => (50 + sine(degrees) * 36 / 1_000, 50 - sine(degrees + 90) * 37 / 1_000),
+    }
+}
+
+/// Returns the moment at which the story opens: the planted bug's, the failure's, or the first fault's.
+fn decisive_moment(moments: &[Moment]) -> usize {
+    let bug = moments.iter().rposition(|moment| moment.has_bug);
+    let evidence = moments.iter().rposition(|moment| moment.evidence.is_some());
+    let fault = moments.iter().position(|moment| moment.kind == MomentKind::Fault);
+    bug.or(evidence).or(fault).unwrap_or(0)
+}
+
+/// Shows the story of the run with this outcome.
+pub(super) fn player(story: &Story, outcome: &Outcome) -> Markup {
+    let nodes = story.shown_nodes(MAX_NODES);
+    let current = decisive_moment(&story.moments);
+    let scene_at = |moment: &Moment| Scene::at(moment.at_ns, story, outcome, &nodes);
+    html! {
+        div.player {
+            @if let Some(moment) = story.moments.get(current) && !nodes.is_empty() {
+                div.stage {
+                    (cluster(&nodes, &scene_at(moment)))
+                    p.now aria-live="polite" { b { (story.format_time(moment.at_ns)) } " " span { (moment.what) } }
+                    @if story.hidden_nodes > 0 { p.soft { "The picture leaves out " (format_count(story.hidden_nodes, "node")) "." } }
+                }
+            }
+            div {
+                ol.story {
+                    @for (index, moment) in story.moments.iter().enumerate() {
+                        @let scene = serde_json::to_string(&scene_at(moment)).unwrap_or_default();
+                        li.fault[moment.kind == MomentKind::Fault].evidence[moment.evidence.is_some()]
+                            aria-current=[(index == current).then_some("step")] data-at=(moment.at_ns) data-scene=(scene) {
+                            b.n { (story.format_time(moment.at_ns)) } " "
+                            span { (words(moment)) }
+                        }
+                    }
+                }
+                @if story.left_out > 0 { p.soft { "This story leaves out " (format_count(story.left_out, "moment")) "." } }
+                @for note in &story.notes { p.soft { (note) } }
+            }
+        }
+    }
+}
+
+fn words(moment: &Moment) -> Markup {
+    html! {
+        (moment.what)
+        @if let Some(note) = &moment.evidence { " " span.fact { "✘ " (note) } }
+        @if moment.has_bug { " " span.fact { "← the planted bug acts" } }
+    }
+}
+
+fn cluster(nodes: &[&NodeHistory], scene: &Scene) -> Markup {
+    let count = nodes.len();
+    let height = match count {
+        1 | 2 => 7,
+        3 => 12,
+        4..=6 => 19,
+        _ => 22,
+    };
+    html! {
+        div.cluster style={ "height:" (height) "rem" } {
+            svg aria-hidden="true" {
+                @for ((one, other), class) in pairs(count).zip(&scene.links) {
+                    @let ((x1, y1), (x2, y2)) = (place(one, count), place(other, count));
+                    line class=(class) x1={ (x1) "%" } y1={ (y1) "%" } x2={ (x2) "%" } y2={ (y2) "%" } {}
+                }
+            }
+            @for (index, (history, node)) in nodes.iter().zip(&scene.nodes).enumerate() {
+                @let (x, y) = place(index, count);
+                div.node data-condition=(node.condition) style={ "left:" (x) "%;top:" (y) "%" } {
+                    b { (history.name) } " "
+                    span.condition { (node.condition) }
+                    span.roles { (node.roles) }
+                    span.description { (node.description) }
+                }
+            }
+        }
+        p.cut { (scene.cut) }
+    }
+}

@@ -1,0 +1,194 @@
+//! Draws a small time line of a run with characters.
+
+use super::TerminalStyle;
+use crate::explanation::NodeNames;
+use crate::formatting::{abridged, format_time};
+use crate::story::Story;
+use crate::story::scene::{Condition, NodeHistory, is_held_at, moved_first, node_of};
+use interregnum_core::NodeId;
+use interregnum_sim::check::RoleLane;
+use interregnum_sim::run::outcome::Outcome;
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+const MAX_NODE_ROWS: usize = 5;
+const MAX_LANE_ROWS: usize = 3;
+const MAX_NAME_CHARS: usize = 12;
+const MAX_COLUMNS: usize = 72;
+/// The fewest columns from one label of the axis to the next.
+const MIN_LABEL_DISTANCE: usize = 9;
+
+const RUNS: char = '─';
+const HELD: char = '━';
+const HANDED_OVER: char = '┣';
+const NONE: char = '·';
+const DOWN: char = '░';
+const PARTLY_STOPPED: char = '▒';
+const PAUSED: char = '═';
+const CUT: char = '×';
+const FAULT: char = '▄';
+const LEGEND: [(char, &str); 6] = [
+    (DOWN, "down"),
+    (PARTLY_STOPPED, "partly stopped"),
+    (PAUSED, "paused"),
+    (CUT, "has a cut link"),
+    (HANDED_OVER, "next holder"),
+    (NONE, "none"),
+];
+
+/// The columns of the time line.
+#[derive(Clone, Copy)]
+struct Axis {
+    count: usize,
+    column_ns: u64,
+}
+
+impl Axis {
+    fn column(self, at_ns: u64) -> usize {
+        usize::try_from(at_ns / self.column_ns).unwrap_or(usize::MAX).min(self.count - 1)
+    }
+
+    /// Returns the columns of a period. Even a short one gets a column.
+    fn columns(self, from_ns: u64, to_ns: u64) -> Range<usize> {
+        let first = self.column(from_ns);
+        let end = if to_ns / self.column_ns >= self.count as u64 {
+            self.count
+        } else {
+            self.column(to_ns)
+        };
+        first..end.max(first + 1)
+    }
+
+    fn labels(self) -> String {
+        let shortest = self.column_ns.saturating_mul(MIN_LABEL_DISTANCE as u64);
+        let unit = [3_600, 60].map(|it| it * 1_000_000_000).into_iter().find(|it| shortest >= *it);
+        let unit = unit.unwrap_or(1);
+        let steps = (0..19).flat_map(|power| [1, 2, 5].map(|it| it * 10_u64.pow(power)));
+        let step = steps.map(|it| it.saturating_mul(unit)).find(|step| *step >= shortest);
+        let mut labels = "0s".to_owned();
+        for nth in 1.. {
+            let at_ns = step.unwrap_or(u64::MAX).saturating_mul(nth);
+            let column = self.column(at_ns);
+            if column == self.count - 1 {
+                break;
+            }
+            labels = format!("{labels:<column$}{}", format_time(at_ns));
+        }
+        labels
+    }
+}
+
+/// Draws a row for some nodes and roles, one for other faults, and one for outages.
+pub(super) fn time_line(
+    style: TerminalStyle,
+    story: &Story,
+    outcome: &Outcome,
+    names: &NodeNames,
+) -> String {
+    let count = usize::from(style.width).saturating_sub(MAX_NAME_CHARS + 8).clamp(20, MAX_COLUMNS);
+    let axis = Axis { count, column_ns: outcome.virtual_ns.div_ceil(count as u64).max(1) };
+    let mut rows = Vec::new();
+    for history in story.shown_nodes(MAX_NODE_ROWS) {
+        rows.push((&*history.name, node_row(axis, story, history)));
+    }
+    if !story.other_faults.is_empty() {
+        rows.push(("other faults", periods_row(axis, [' ', FAULT], &story.other_faults)));
+    }
+    let mut lanes = moved_first(&story.lanes(outcome));
+    let lane_count = lanes.len();
+    lanes.truncate(MAX_LANE_ROWS);
+    lanes.sort_by_key(|lane| (lane.name.len(), &lane.name));
+    for lane in lanes {
+        rows.push((&*lane.name, lane_row(axis, lane, names)));
+    }
+    let outages = outcome.latency.outages.iter().chain(&outcome.latency.start_up);
+    let outages = Vec::from_iter(outages.map(|outage| (outage.at_ns, outage.until_ns())));
+    if !outcome.latency.outages.is_empty() {
+        rows.push(("service", periods_row(axis, [RUNS, NONE], &outages)));
+    }
+    let name_of = |name: &str| style.printable(&abridged(name, MAX_NAME_CHARS));
+    let width = rows.iter().map(|(name, _)| name_of(name).chars().count()).max().unwrap_or(0);
+    let mut text = format!("  {:width$}  {}\n", "", style.dim(axis.labels()));
+    let mut signs = BTreeSet::new();
+    for (name, cells) in rows {
+        let line = style.printable(String::from_iter(&cells).trim_end());
+        text += &format!("  {:<width$}  {line}\n", name_of(name));
+        signs.extend(cells);
+    }
+    let mut legend = Vec::new();
+    for (sign, meaning) in LEGEND.iter().filter(|(sign, _)| signs.contains(sign)) {
+        legend.push(format!("{sign} {meaning}"));
+    }
+    let hidden = story.hidden_nodes + story.nodes.len().saturating_sub(MAX_NODE_ROWS) as u64;
+    if hidden > 0 {
+        legend.push(format!("{MAX_NODE_ROWS} of {} nodes", hidden + MAX_NODE_ROWS as u64));
+    }
+    if lane_count > MAX_LANE_ROWS {
+        legend.push(format!("{MAX_LANE_ROWS} of {lane_count} roles"));
+    }
+    if !legend.is_empty() {
+        text += &format!("  {:width$}  {}\n", "", style.dim(legend.join("   ")));
+    }
+    text
+}
+
+fn periods_row(axis: Axis, [outside, inside]: [char; 2], periods: &[(u64, u64)]) -> Vec<char> {
+    let mut cells = vec![outside; axis.count];
+    for (from_ns, to_ns) in periods {
+        cells[axis.columns(*from_ns, *to_ns)].fill(inside);
+    }
+    cells
+}
+
+/// Returns each change with the columns for which it lasts.
+fn spread<T>(axis: Axis, changes: &[(u64, T)]) -> Vec<(Range<usize>, &T)> {
+    let mut spread = Vec::new();
+    for (index, (from_ns, value)) in changes.iter().enumerate() {
+        let to_ns = changes.get(index + 1).map_or(u64::MAX, |(next_ns, _)| *next_ns);
+        spread.push((axis.columns(*from_ns, to_ns), value));
+    }
+    spread
+}
+
+fn node_row(axis: Axis, story: &Story, history: &NodeHistory) -> Vec<char> {
+    let mut cells = vec![RUNS; axis.count];
+    for (columns, cut) in spread(axis, &story.links) {
+        if cut.iter().any(|(from, to)| [*from, *to].contains(&history.node)) {
+            cells[columns].fill(CUT);
+        }
+    }
+    for (columns, condition) in spread(axis, &history.conditions) {
+        match condition {
+            Condition::Runs => {}
+            Condition::PartlyStopped => cells[columns].fill(PARTLY_STOPPED),
+            Condition::Paused => cells[columns].fill(PAUSED),
+            Condition::Down => cells[columns].fill(DOWN),
+        }
+    }
+    cells
+}
+
+fn lane_row(axis: Axis, lane: &RoleLane, names: &NodeNames) -> Vec<char> {
+    let mut cells = vec![NONE; axis.count];
+    let mut holders = Vec::new();
+    for column in 0..axis.count as u64 {
+        let middle_ns = axis.column_ns.saturating_mul(column).saturating_add(axis.column_ns / 2);
+        holders.push(lane.terms.iter().rposition(|term| is_held_at(term, middle_ns)));
+    }
+    let mut first = 0;
+    for same in holders.chunk_by(|one, next| one == next) {
+        let columns = first..first + same.len();
+        first = columns.end;
+        let Some(index) = same[0] else { continue };
+        cells[columns.clone()].fill(HELD);
+        if columns.start > 0 && holders[columns.start - 1].is_some() {
+            cells[columns.start] = HANDED_OVER;
+        }
+        let Some(node) = node_of(&lane.terms[index]) else { continue };
+        let label = Vec::from_iter(format!(" {} ", names.of_node(NodeId(node))).chars());
+        if label.len() < columns.len() {
+            cells[columns.start + 1..][..label.len()].copy_from_slice(&label);
+        }
+    }
+    cells
+}

@@ -1,0 +1,8 @@
+//! Items for the other crates of this project. They may change in any release.
+
+#[cfg(feature = "command")]
+pub use crate::formats::compare::ComparisonDetails;
+pub use crate::formats::terminal::failure::{detailed_explanation, hint_at_details};
+#[cfg(feature = "command")]
+pub use crate::formats::terminal::run::whole_story;
+pub use crate::results::distribution::Distributions;

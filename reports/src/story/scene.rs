@@ -1,0 +1,166 @@
+//! The state of the cluster at each time of a story: which nodes run, who has which role, and which links are cut.
+
+use super::Story;
+use interregnum_core::{NodeId, NodeSet};
+use interregnum_sim::check::{HolderTerm, RoleLane};
+use interregnum_sim::internal::{Chronicle, Entry};
+use interregnum_sim::run::outcome::Outcome;
+use interregnum_sim::run::stored_text::node_number;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The most nodes of a picture. More do not fit on the screen of a phone.
+pub(crate) const MAX_NODES: usize = 8;
+/// The most of them that are chosen because a fault has stopped them. The others show where their roles have gone.
+const MAX_STOPPED_NODES: usize = 5;
+
+/// The condition of a node.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Condition {
+    /// No fault has stopped or paused a process.
+    Runs,
+    /// Some processes are stopped or paused, and others run.
+    PartlyStopped,
+    /// All remaining processes are paused.
+    Paused,
+    /// All processes are stopped.
+    Down,
+}
+
+impl Condition {
+    pub(crate) const fn words(self) -> &'static str {
+        match self {
+            Self::Runs => "runs",
+            Self::PartlyStopped => "partly stopped",
+            Self::Paused => "paused",
+            Self::Down => "down",
+        }
+    }
+}
+
+/// The changes of one node. Each lasts from its virtual time to the next one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct NodeHistory {
+    /// The number of the node.
+    pub(crate) node: u8,
+    /// Its name.
+    pub(crate) name: String,
+    /// Its conditions. Before the first, it runs.
+    pub(crate) conditions: Vec<(u64, Condition)>,
+    /// The system's words for its state.
+    pub(crate) descriptions: Vec<(u64, String)>,
+}
+
+impl NodeHistory {
+    pub(super) const fn new(node: NodeId, name: String) -> Self {
+        Self { node: node.0, name, conditions: Vec::new(), descriptions: Vec::new() }
+    }
+
+    pub(super) fn set_condition(&mut self, at_ns: u64, condition: Condition) {
+        if self.condition_at(at_ns) != condition {
+            self.conditions.push((at_ns, condition));
+        }
+    }
+
+    pub(crate) fn condition_at(&self, at_ns: u64) -> Condition {
+        latest(&self.conditions, at_ns).copied().unwrap_or(Condition::Runs)
+    }
+
+    pub(crate) fn description_at(&self, at_ns: u64) -> &str {
+        latest(&self.descriptions, at_ns).map_or("", String::as_str)
+    }
+}
+
+/// A virtual time, and the links that are cut from then on. Each is a sending and a receiving node.
+pub(crate) type LinkChange = (u64, Vec<(u8, u8)>);
+
+fn latest<T>(changes: &[(u64, T)], at_ns: u64) -> Option<&T> {
+    let count = changes.partition_point(|(from_ns, _)| *from_ns <= at_ns);
+    changes[..count].last().map(|(_, value)| value)
+}
+
+/// Returns the node of a term's holder, if that is a process.
+pub(crate) fn node_of(term: &HolderTerm) -> Option<u8> {
+    node_number(term.holder_and_detail().0)
+}
+
+/// Returns the lanes in which the role has moved to another node first.
+pub(crate) fn moved_first<'l>(lanes: &[&'l RoleLane]) -> Vec<&'l RoleLane> {
+    let stays =
+        |lane: &&RoleLane| lane.terms.windows(2).all(|pair| node_of(&pair[0]) == node_of(&pair[1]));
+    let mut lanes = lanes.to_vec();
+    lanes.sort_by_key(stays);
+    lanes
+}
+
+/// Returns the nodes that faults have stopped, then those that have taken a role over, and then others.
+pub(super) fn most_eventful(mut rest: Vec<NodeHistory>, lanes: &[&RoleLane]) -> Vec<NodeHistory> {
+    let mut successors = NodeSet::EMPTY;
+    for pair in lanes.iter().flat_map(|lane| lane.terms.windows(2)) {
+        if let Some(node) = node_of(&pair[1]).filter(|node| node_of(&pair[0]) != Some(*node)) {
+            successors.insert(NodeId(node));
+        }
+    }
+    rest.sort_by_key(|history| history.conditions.first().map_or(u64::MAX, |(at_ns, _)| *at_ns));
+    let stopped_count = rest.iter().filter(|history| !history.conditions.is_empty()).count();
+    let mut chosen = Vec::from_iter(rest.drain(..stopped_count.min(MAX_STOPPED_NODES)));
+    rest.sort_by_key(|history| !successors.contains(NodeId(history.node)));
+    chosen.extend(rest);
+    chosen.truncate(MAX_NODES);
+    chosen
+}
+
+pub(super) fn link_changes(chronicle: &Chronicle, nodes: &[NodeHistory]) -> Vec<LinkChange> {
+    let shown = NodeSet::from_iter(nodes.iter().map(|history| NodeId(history.node)));
+    let mut changes = Vec::new();
+    for (at_ns, entry) in &chronicle.entries {
+        let Entry::CutLinks(unreachable) = entry else { continue };
+        let mut cut = Vec::new();
+        for from in shown.iter() {
+            for to in unreachable[from.index()].intersection(shown).iter() {
+                cut.push((from.0, to.0));
+            }
+        }
+        changes.push((*at_ns, cut));
+    }
+    changes
+}
+
+impl Story {
+    pub(crate) fn cut_links_at(&self, at_ns: u64) -> &[(u8, u8)] {
+        latest(&self.links, at_ns).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the first `count` of the most eventful nodes, in the order of their numbers.
+    pub(crate) fn shown_nodes(&self, count: usize) -> Vec<&NodeHistory> {
+        let mut nodes = Vec::from_iter(self.nodes.iter().take(count));
+        nodes.sort_by_key(|history| history.node);
+        nodes
+    }
+
+    /// Returns the names of the roles that a node has. If the system describes its nodes, only leaders count.
+    pub(crate) fn roles_at<'s>(
+        &'s self,
+        outcome: &'s Outcome,
+        node: u8,
+        at_ns: u64,
+    ) -> Vec<&'s str> {
+        let has_descriptions = self.nodes.iter().any(|history| !history.descriptions.is_empty());
+        let mut roles = Vec::new();
+        for lane in self.lanes(outcome) {
+            let is_held =
+                |term: &HolderTerm| is_held_at(term, at_ns) && node_of(term) == Some(node);
+            if (lane.has_leaders() || !has_descriptions) && lane.terms.iter().any(is_held) {
+                roles.push(&*lane.name);
+            }
+        }
+        roles
+    }
+}
+
+pub(crate) fn is_held_at(term: &HolderTerm, at_ns: u64) -> bool {
+    term.from_ns <= at_ns && term.ended.as_ref().is_none_or(|(end_ns, _)| at_ns < *end_ns)
+}
