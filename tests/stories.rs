@@ -160,6 +160,7 @@ fn the_progress_of_a_campaign_moves_in_a_terminal() {
     let numbers =
         |found: regex_lite::Captures<'_>| [1, 2].map(|it| found[it].parse::<u64>().unwrap());
     let seen = Vec::from_iter(status.captures_iter(&text).map(numbers));
-    let ([first_left, first_runs], [last_left, last_runs]) = (seen[0], seen[seen.len() - 1]);
+    let [first_left, first_runs] = seen[0];
+    let [last_left, last_runs] = seen[seen.len() - 1];
     assert!(first_left > last_left && first_runs < last_runs, "{seen:?}");
 }

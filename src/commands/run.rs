@@ -226,7 +226,8 @@ impl RunSession<'_> {
         let campaigns: Vec<_> = campaigns
             .map(|(earlier_runs, (_, loaded))| self.campaign_of(loaded, earlier_runs))
             .collect();
-        let (progress, tells_stories) = (&self.progress, self.tells_stories);
+        let progress = &self.progress;
+        let tells_stories = self.tells_stories;
         let run = |campaign: &Campaign<'_>| {
             let chronicler = Chronicler::new(progress);
             let monitor: &dyn Monitor = if tells_stories { &chronicler } else { progress };

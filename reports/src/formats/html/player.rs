@@ -153,7 +153,8 @@ fn cluster(nodes: &[&NodeHistory], scene: &Scene) -> Markup {
         div.cluster style={ "height:" (height) "rem" } {
             svg aria-hidden="true" {
                 @for ((one, other), class) in pairs(count).zip(&scene.links) {
-                    @let ((x1, y1), (x2, y2)) = (place(one, count), place(other, count));
+                    @let (x1, y1) = place(one, count);
+                    @let (x2, y2) = place(other, count);
                     line class=(class) x1={ (x1) "%" } y1={ (y1) "%" } x2={ (x2) "%" } y2={ (y2) "%" } {}
                 }
             }
