@@ -50,17 +50,17 @@ impl Exit {
 }
 
 /// The exit code for the verdict of a command, or the error that ended it early.
-pub(crate) type CommandResult = Result<Exit, CommandError>;
+pub(crate) type CliResult = Result<Exit, CliError>;
 
 /// An error that ends a command early. A plain text is one of bad usage or bad input.
 #[derive(Debug)]
-pub(crate) struct CommandError {
+pub(crate) struct CliError {
     pub(crate) exit: Exit,
     /// `None` if the reason has been printed.
     pub(crate) message: Option<String>,
 }
 
-impl CommandError {
+impl CliError {
     /// Bad input whose mistakes have been printed.
     pub(crate) const PRINTED: Self = Self { exit: Exit::Usage, message: None };
 
@@ -69,7 +69,7 @@ impl CommandError {
     }
 }
 
-impl<T: Into<String>> From<T> for CommandError {
+impl<T: Into<String>> From<T> for CliError {
     fn from(message: T) -> Self {
         Self::new(Exit::Usage, message)
     }

@@ -1,7 +1,7 @@
 //! The output of the command. Results go to standard output, everything else to standard error.
 
 use crate::args::Color;
-use crate::exit::{CommandResult, Exit};
+use crate::exit::{CliResult, Exit};
 use crate::files::plain_io_error;
 use interregnum_reports::terminal::{self, TerminalStyle};
 use std::io::{self, BufWriter, ErrorKind, IsTerminal, Write};
@@ -172,7 +172,7 @@ impl Io {
     }
 
     /// Prints the error that ended a command, if any, and writes out its results. Returns the worst of all exit codes.
-    pub(crate) fn finish(&mut self, result: CommandResult) -> Exit {
+    pub(crate) fn finish(&mut self, result: CliResult) -> Exit {
         let exit = result.unwrap_or_else(|error| {
             if let Some(message) = &error.message {
                 self.print_error(message);

@@ -29,7 +29,7 @@ pub use exit::Exit;
 pub use io::Io;
 pub use program::Program;
 
-use exit::CommandError;
+use exit::CliError;
 use interregnum_sim::registry::Registry;
 use interregnum_sim::run::panics::{panic_message, record_panic_places};
 use std::ffi::OsString;
@@ -98,10 +98,7 @@ where
         commands::run(own.as_ref().unwrap_or(program), &args.command, io)
     };
     let result = catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| {
-        Err(CommandError::new(
-            Exit::Internal,
-            format!("internal error: {}", panic_message(&*panic)),
-        ))
+        Err(CliError::new(Exit::Internal, format!("internal error: {}", panic_message(&*panic))))
     });
     io.finish(result)
 }

@@ -85,9 +85,9 @@ enum DiskChange {
 
 /// All changes of each volume. A restart drops those that were not durable.
 #[derive(Default)]
-struct DiskHistory(BTreeMap<Volume, Vec<DiskChange>>);
+struct DiskChanges(BTreeMap<Volume, Vec<DiskChange>>);
 
-impl DiskHistory {
+impl DiskChanges {
     fn add(&mut self, volume: Volume, change: DiskChange) {
         self.0.entry(volume).or_default().push(change);
     }
@@ -130,14 +130,14 @@ struct Execution<'p> {
     process: &'p ReplayedProcess,
     planted_bug: Option<&'static str>,
     running: Option<(EncodedMachine, StepHost)>,
-    disk: DiskHistory,
+    disk: DiskChanges,
     /// The ticket and the outcome of each read and sync of the present life.
     completions: Vec<(Vec<u8>, DiskOutcome<Vec<u8>>)>,
 }
 
 impl<'p> Execution<'p> {
     fn new(process: &'p ReplayedProcess, planted_bug: Option<&'static str>) -> Self {
-        let mut disk = DiskHistory::default();
+        let mut disk = DiskChanges::default();
         for (place, record) in &process.records {
             disk.add(place.volume, DiskChange::Write(place.slot, record.clone()));
         }

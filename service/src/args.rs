@@ -2,7 +2,7 @@
 
 use crate::cluster::Place;
 use crate::settings::{Member, parse_member, parse_name, parse_term, parse_time};
-use clap::{Parser, Subcommand, ValueEnum};
+use clap::{Parser, ValueEnum};
 use interregnum_core::Span;
 use interregnum_core::leadership::RoleName;
 use std::ffi::OsString;
@@ -16,11 +16,11 @@ pub(crate) struct Args {
     #[command(flatten)]
     pub(crate) place: Place,
     #[command(subcommand)]
-    pub(crate) command: Command,
+    pub(crate) command: Subcommand,
 }
 
-#[derive(Debug, Subcommand)]
-pub(crate) enum Command {
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum Subcommand {
     /// Found a cluster in the current folder, or with --node create the data folder of a further computer
     Init(InitArgs),
     /// Create a spare on this computer, which `regent members` can add to the cluster

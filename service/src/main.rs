@@ -65,21 +65,21 @@ mod socket;
 
 #[cfg(target_os = "linux")]
 fn main() -> ExitCode {
-    use args::{Args, Command};
+    use args::{Args, Subcommand};
     let Args { place, command } = clap::Parser::parse();
     let result = match command {
-        Command::Init(args) => init::init(&place, &args),
-        Command::Join(args) => init::join(&place, &args),
-        Command::Members(args) => members::members(&place, &args),
-        Command::Serve(args) => serve::serve(&place, &args),
-        Command::Lead(args) => lead::lead(&place, &args),
-        Command::Status(args) => operator::status(&place, &args),
-        Command::Watch(args) => operator::watch(&place, &args),
-        Command::Move(args) => operator::move_role(&place, &args),
-        Command::Drain(args) => operator::drain(&place, &args),
-        Command::Export(args) => export::export(&place, &args),
-        Command::Guard => lead::guard(),
-        Command::Launch(args) => lead::launch(&args),
+        Subcommand::Init(args) => init::init(&place, &args),
+        Subcommand::Join(args) => init::join(&place, &args),
+        Subcommand::Members(args) => members::members(&place, &args),
+        Subcommand::Serve(args) => serve::serve(&place, &args),
+        Subcommand::Lead(args) => lead::lead(&place, &args),
+        Subcommand::Status(args) => operator::status(&place, &args),
+        Subcommand::Watch(args) => operator::watch(&place, &args),
+        Subcommand::Move(args) => operator::move_role(&place, &args),
+        Subcommand::Drain(args) => operator::drain(&place, &args),
+        Subcommand::Export(args) => export::export(&place, &args),
+        Subcommand::Guard => lead::guard(),
+        Subcommand::Launch(args) => lead::launch(&args),
     };
     ExitCode::from(result.unwrap_or_else(|failure| {
         log::note(&failure.message);

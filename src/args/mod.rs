@@ -16,12 +16,12 @@ pub(crate) use fuzz::{CampaignSeed, FuzzArgs};
 pub(crate) use new::{NewArgs, Template};
 pub(crate) use parser::{parse_args, parser};
 pub(crate) use run::RunArgs;
-pub(crate) use scenario::ScenarioCommand;
+pub(crate) use scenario::ScenarioSubcommand;
 pub(crate) use seeds::{DEFAULT_SEED, default_seed};
 pub(crate) use setting_values::SettingValues;
 pub(crate) use shard::ShardChoice;
 
-use clap::{Args as ClapArgs, Parser, Subcommand, ValueEnum};
+use clap::{Args as ClapArgs, Parser, ValueEnum};
 use clap_complete::Shell;
 use interregnum_core::Fingerprint;
 use interregnum_reports::terminal::Verbosity;
@@ -89,7 +89,7 @@ fn examples(command: &str) -> String {
 #[command(arg_required_else_help = true, subcommand_required = true, max_term_width = 100)]
 pub(crate) struct Args {
     #[command(subcommand)]
-    pub(crate) command: Command,
+    pub(crate) command: Subcommand,
     /// When to use colours. `auto` also follows the environment variable NO_COLOR.
     #[arg(long, global = true, value_enum, default_value_t, value_name = "WHEN")]
     pub(crate) color: Color,
@@ -112,8 +112,8 @@ pub(crate) enum Color {
     Never,
 }
 
-#[derive(Debug, Subcommand)]
-pub(crate) enum Command {
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum Subcommand {
     /// Run scenarios with one seed or a range of seeds.
     #[command(after_long_help = EXIT_CODES)]
     Run(RunArgs),
@@ -146,7 +146,7 @@ pub(crate) enum Command {
     Report(ReportArgs),
     /// Check, list and write scenario files.
     #[command(subcommand)]
-    Scenario(ScenarioCommand),
+    Scenario(ScenarioSubcommand),
     /// Create a crate with a small protocol, or a test of real servers.
     New(NewArgs),
     /// Print the completion script for a shell.

@@ -1,6 +1,6 @@
 //! Builds the parser for a program, and improves its error messages.
 
-use super::{Args, Command, EXIT_CODES, FuzzArgs, RunArgs, examples};
+use super::{Args, EXIT_CODES, FuzzArgs, RunArgs, Subcommand, examples};
 use crate::Program;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::parser::ValueSource;
@@ -24,8 +24,8 @@ where
             && own.value_source("paths") == Some(ValueSource::CommandLine)
     });
     let mut args = Args::from_arg_matches_mut(&mut matches)?;
-    if let Command::Run(RunArgs { without_file, .. })
-    | Command::Fuzz(FuzzArgs { without_file, .. }) = &mut args.command
+    if let Subcommand::Run(RunArgs { without_file, .. })
+    | Subcommand::Fuzz(FuzzArgs { without_file, .. }) = &mut args.command
     {
         without_file.has_paths = has_paths;
     }
@@ -35,8 +35,8 @@ where
 impl Args {
     /// Lets `run` and `fuzz` use the built-in scenario of a workload, if the options or the programs file name one.
     pub(crate) fn apply_workload(&mut self, of_programs: Option<&str>) -> Result<(), &'static str> {
-        let (Command::Run(RunArgs { paths, without_file, .. })
-        | Command::Fuzz(FuzzArgs { paths, without_file, .. })) = &mut self.command
+        let (Subcommand::Run(RunArgs { paths, without_file, .. })
+        | Subcommand::Fuzz(FuzzArgs { paths, without_file, .. })) = &mut self.command
         else {
             return Ok(());
         };

@@ -7,7 +7,7 @@ use clap::Subcommand;
 use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]
-pub(crate) enum ScenarioCommand {
+pub(crate) enum ScenarioSubcommand {
     /// Say what is wrong with scenario files, if anything.
     Check {
         /// Scenario files; a folder stands for every `*.json` in it, at any depth.

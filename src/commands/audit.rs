@@ -2,7 +2,7 @@
 
 use super::{explore, start_threads};
 use crate::args::{AuditArgs, DEFAULT_MEMORY_MIB, ExploreArgs, Format, ResultFormat};
-use crate::exit::{CommandError, CommandResult, Exit};
+use crate::exit::{CliError, CliResult, Exit};
 use crate::io::Io;
 use crate::output::regression_store::RegressionStore;
 use crate::output::{github_summary, report_folder};
@@ -31,7 +31,7 @@ struct Candidate<'p> {
 }
 
 /// Runs `audit --explore`: searches every order of events for each planted bug that has bounds for a search.
-fn search_for_bugs(program: &Program, args: &AuditArgs, io: &mut Io) -> CommandResult {
+fn search_for_bugs(program: &Program, args: &AuditArgs, io: &mut Io) -> CliResult {
     let format = match args.output.format {
         ResultFormat::Human => Format::Human,
         ResultFormat::Json => Format::Json,
@@ -50,7 +50,7 @@ fn search_for_bugs(program: &Program, args: &AuditArgs, io: &mut Io) -> CommandR
                 for problem in problems {
                     io.print_error(&format!("{}: {}", bug.id, problem.message));
                 }
-                return Err(CommandError::PRINTED);
+                return Err(CliError::PRINTED);
             }
         }
     }
@@ -79,14 +79,14 @@ fn search_for_bugs(program: &Program, args: &AuditArgs, io: &mut Io) -> CommandR
 /// Tries the chosen planted bugs one after the other. For each, a scenario with the bug is run until it fails. Then its
 /// sound twin, the same scenario without the bug, must pass. An interrupt or an error of the simulator ends the audit,
 /// but the results so far are still reported.
-pub(crate) fn audit(program: &Program, args: &AuditArgs, io: &mut Io) -> CommandResult {
+pub(crate) fn audit(program: &Program, args: &AuditArgs, io: &mut Io) -> CliResult {
     if args.explore {
         return search_for_bugs(program, args, io);
     }
     let (candidates, exempt) = choose_bugs(program, args, io)?;
     if args.seeds == 0 {
         let message = "an audit needs at least one seed; use --seeds 1 or more";
-        return Err(CommandError::new(Exit::Nothing, message));
+        return Err(CliError::new(Exit::Nothing, message));
     }
     let pool = start_threads(args.jobs)?;
     let regressions = args.out.as_deref().map(RegressionStore::open).transpose()?;
@@ -121,7 +121,7 @@ fn choose_bugs<'p>(
     program: &'p Program,
     args: &AuditArgs,
     io: &mut Io,
-) -> Result<ChosenBugs<'p>, CommandError> {
+) -> Result<ChosenBugs<'p>, CliError> {
     let system_ids: Vec<_> = program.registry.iter().map(AnySystem::id).collect();
     let unknown_system = |id| unknown_name_error("system", id, &system_ids);
     let systems = match args.system.as_deref() {
@@ -166,11 +166,11 @@ fn choose_bugs<'p>(
             candidates.push(Candidate { system, bug, prepared });
         }
     }
-    if has_invalid { Err(CommandError::PRINTED) } else { Ok((candidates, exempt)) }
+    if has_invalid { Err(CliError::PRINTED) } else { Ok((candidates, exempt)) }
 }
 
 /// Returns the error for the unknown name of a system or a planted bug, with a hint.
-fn unknown_name_error(kind: &str, id: &str, known: &[&str]) -> CommandError {
+fn unknown_name_error(kind: &str, id: &str, known: &[&str]) -> CliError {
     /// With more names than this, the error message gives only an example.
     const MAX_LISTED: usize = 24;
     let hint = match nearest_name(id, known.iter().copied()) {

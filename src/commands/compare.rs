@@ -3,7 +3,7 @@
 use super::start_threads;
 use crate::Program;
 use crate::args::{CompareArgs, Format, SettingValues};
-use crate::exit::{CommandResult, Exit};
+use crate::exit::{CliResult, Exit};
 use crate::files::create_folder;
 use crate::input;
 use crate::io::Io;
@@ -33,7 +33,7 @@ use std::path::PathBuf;
 const SEEDS_PER_BATCH: u64 = 64;
 
 /// Runs every system with every seed, prints the comparison, and writes the report if `--out` is given.
-pub(crate) fn compare(program: &Program, args: &CompareArgs, io: &mut Io) -> CommandResult {
+pub(crate) fn compare(program: &Program, args: &CompareArgs, io: &mut Io) -> CliResult {
     let scenarios = input::load_scenarios(program, &args.paths, false, io)?;
     args.out.as_deref().map(create_folder).transpose()?;
     if io.handles_signals() {

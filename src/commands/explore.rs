@@ -3,7 +3,7 @@
 use super::start_threads;
 use crate::Program;
 use crate::args::{DEFAULT_MEMORY_MIB, ExploreArgs, Format, SearchReduction};
-use crate::exit::{CommandError, CommandResult, Exit};
+use crate::exit::{CliError, CliResult, Exit};
 use crate::files::create_folder;
 use crate::input;
 use crate::io::Io;
@@ -113,7 +113,7 @@ fn memory_bytes(field: &str) -> Option<u64> {
 }
 
 /// Searches every scenario that has an `explore` block.
-pub(crate) fn explore(program: &Program, args: &ExploreArgs, io: &mut Io) -> CommandResult {
+pub(crate) fn explore(program: &Program, args: &ExploreArgs, io: &mut Io) -> CliResult {
     let mut scenarios = input::load_scenarios(program, &args.paths, args.quiet, io)?;
     let skip = |(_, loaded): &(PathBuf, LoadedScenario)| reason_to_skip(args, &loaded.scenario);
     if scenarios.iter().all(|scenario| skip(scenario).is_some())
@@ -122,7 +122,7 @@ pub(crate) fn explore(program: &Program, args: &ExploreArgs, io: &mut Io) -> Com
         let path = path.display();
         let reason = skip(first).unwrap_or_default();
         let message = format!("nothing to search here; {path}: {reason}");
-        return Err(CommandError::new(Exit::Nothing, message));
+        return Err(CliError::new(Exit::Nothing, message));
     }
     scenarios.retain(|scenario| skip(scenario).is_none());
     search(program, args, &scenarios, io)
@@ -154,7 +154,7 @@ pub(crate) fn search(
     args: &ExploreArgs,
     scenarios: &[(PathBuf, LoadedScenario)],
     io: &mut Io,
-) -> CommandResult {
+) -> CliResult {
     let pool = start_threads(args.jobs)?;
     args.out.as_deref().map(create_folder).transpose()?;
     let mut results = Vec::new();

@@ -2,7 +2,7 @@
 
 use crate::Program;
 use crate::args::parser;
-use crate::exit::{CommandResult, Exit};
+use crate::exit::{CliResult, Exit};
 use crate::files::{create_folder, write_files};
 use crate::io::Io;
 use clap::Command;
@@ -13,7 +13,7 @@ use interregnum_reports::shell_quoted;
 use std::path::Path;
 
 /// Prints the completion script for `shell`.
-pub(crate) fn print_completions(program: &Program, shell: Shell, io: &mut Io) -> CommandResult {
+pub(crate) fn print_completions(program: &Program, shell: Shell, io: &mut Io) -> CliResult {
     let mut text = Vec::new();
     generate(shell, &mut parser(program), &program.name, &mut text);
     io.print_verbatim(&String::from_utf8_lossy(&text));
@@ -21,7 +21,7 @@ pub(crate) fn print_completions(program: &Program, shell: Shell, io: &mut Io) ->
 }
 
 /// Prints the main page, or writes all pages into a folder.
-pub(crate) fn print_manual(program: &Program, out: Option<&Path>, io: &mut Io) -> CommandResult {
+pub(crate) fn print_manual(program: &Program, out: Option<&Path>, io: &mut Io) -> CliResult {
     let mut command = parser(program).disable_help_subcommand(true);
     command.build();
     let Some(folder) = out else {

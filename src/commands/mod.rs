@@ -15,29 +15,29 @@ mod run;
 mod scenario;
 
 use crate::Program;
-use crate::args::Command;
-use crate::exit::CommandResult;
+use crate::args::Subcommand;
+use crate::exit::CliResult;
 use crate::files::without_error_number;
 use crate::io::Io;
 use rayon::{ThreadPool, ThreadPoolBuilder};
 
 /// Runs a subcommand.
-pub(crate) fn run(program: &Program, command: &Command, io: &mut Io) -> CommandResult {
+pub(crate) fn run(program: &Program, command: &Subcommand, io: &mut Io) -> CliResult {
     match command {
-        Command::Run(args) => run::run(program, args, io),
-        Command::Replay(args) => replay::replay(program, args, io),
-        Command::Audit(args) => audit::audit(program, args, io),
-        Command::Compare(args) => compare::compare(program, args, io),
-        Command::Fuzz(args) => fuzz::fuzz(program, args, io),
-        Command::Explore(args) => explore::explore(program, args, io),
-        Command::Live(args) => live::live(program, args, io),
-        Command::Serve(args) => live::serve(program, args, io),
-        Command::Judge(args) => live::judge(program, args, io),
-        Command::Report(args) => report::report(program, args, io),
-        Command::Scenario(command) => scenario::scenario(program, command, io),
-        Command::New(args) => new::create_project(program, args, io),
-        Command::Completions { shell } => manual::print_completions(program, *shell, io),
-        Command::Man { out } => manual::print_manual(program, out.as_deref(), io),
+        Subcommand::Run(args) => run::run(program, args, io),
+        Subcommand::Replay(args) => replay::replay(program, args, io),
+        Subcommand::Audit(args) => audit::audit(program, args, io),
+        Subcommand::Compare(args) => compare::compare(program, args, io),
+        Subcommand::Fuzz(args) => fuzz::fuzz(program, args, io),
+        Subcommand::Explore(args) => explore::explore(program, args, io),
+        Subcommand::Live(args) => live::live(program, args, io),
+        Subcommand::Serve(args) => live::serve(program, args, io),
+        Subcommand::Judge(args) => live::judge(program, args, io),
+        Subcommand::Report(args) => report::report(program, args, io),
+        Subcommand::Scenario(command) => scenario::scenario(program, command, io),
+        Subcommand::New(args) => new::create_project(program, args, io),
+        Subcommand::Completions { shell } => manual::print_completions(program, *shell, io),
+        Subcommand::Man { out } => manual::print_manual(program, out.as_deref(), io),
     }
 }
 

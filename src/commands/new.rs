@@ -5,7 +5,7 @@
 
 use crate::Program;
 use crate::args::{NewArgs, Template};
-use crate::exit::{CommandResult, Exit};
+use crate::exit::{CliResult, Exit};
 use crate::files::{plain_io_error, temporary_folder, write_new_file};
 use crate::io::Io;
 use interregnum_reports::shell_quoted;
@@ -127,7 +127,7 @@ const LOCAL_REPOSITORY_NOTE: &str = "it needs a git repository on this computer;
      that GitHub can reach\n";
 
 /// Writes the files of the template.
-pub(crate) fn create_project(program: &Program, args: &NewArgs, io: &mut Io) -> CommandResult {
+pub(crate) fn create_project(program: &Program, args: &NewArgs, io: &mut Io) -> CliResult {
     match args.template {
         Template::Short => create_protocol(program, args, SHORT_FILES, io),
         Template::Leader => {
@@ -143,7 +143,7 @@ pub(crate) fn create_project(program: &Program, args: &NewArgs, io: &mut Io) -> 
     }
 }
 
-fn copy_example(example: &Example, args: &NewArgs, io: &mut Io) -> CommandResult {
+fn copy_example(example: &Example, args: &NewArgs, io: &mut Io) -> CliResult {
     let name = args.path.display().to_string();
     if args.source.is_some() {
         return Err("this template is no crate, so it needs no --source".to_owned().into());
@@ -206,7 +206,7 @@ fn create_protocol(
     args: &NewArgs,
     protocol_files: &[TemplateFile],
     io: &mut Io,
-) -> CommandResult {
+) -> CliResult {
     let name = args.path.display().to_string();
     let source = create_crate(program, args, protocol_files)
         .map_err(|reason| format!("{name}: {reason}"))?;

@@ -3,7 +3,7 @@
 use super::fuzz::merge;
 use crate::Program;
 use crate::args::ReportArgs;
-use crate::exit::{CommandResult, Exit};
+use crate::exit::{CliResult, Exit};
 use crate::files::{create_folder, plain_io_error, write_error};
 use crate::io::Io;
 use crate::output::report_folder::{
@@ -24,7 +24,7 @@ const REWRITABLE_RESULTS: [&str; 2] = ["results.json", "audit.json"];
 const MAX_RESULTS_BYTES: u64 = 4 << 30;
 
 /// Writes the documents of stored results again.
-pub(crate) fn report(program: &Program, args: &ReportArgs, io: &mut Io) -> CommandResult {
+pub(crate) fn report(program: &Program, args: &ReportArgs, io: &mut Io) -> CliResult {
     if args.paths.iter().any(|path| is_campaign(path)) {
         return merge(program, &args.paths, args.out.as_deref(), io);
     }

@@ -3,7 +3,7 @@
 use super::{outdated_history, start_threads};
 use crate::Program;
 use crate::args::{DEFAULT_SEED, OutputArgs, ResultFormat, RunArgs, default_seed, verbosity};
-use crate::exit::{CommandError, CommandResult, Exit};
+use crate::exit::{CliError, CliResult, Exit};
 use crate::input;
 use crate::io::Io;
 use crate::output::regression_store::RegressionStore;
@@ -49,7 +49,7 @@ const MAX_PRINTED_FAILURES: u64 = 3;
 const BATCH_PER_THREAD: usize = 40;
 
 /// Runs every scenario with every seed.
-pub(crate) fn run(program: &Program, args: &RunArgs, io: &mut Io) -> CommandResult {
+pub(crate) fn run(program: &Program, args: &RunArgs, io: &mut Io) -> CliResult {
     let OutputArgs { format, quiet } = args.output;
     let mut scenarios = input::load_scenarios(program, &args.paths, quiet, io)?;
     let seeds = args.seeds.or(args.seed.map(Seeds::one));
@@ -57,12 +57,12 @@ pub(crate) fn run(program: &Program, args: &RunArgs, io: &mut Io) -> CommandResu
     let default_seed = seeds.map_or_else(default_seed, |_| Ok(None))?;
     if scenarios.is_empty() {
         let message = input::no_scenarios_message(program, &args.paths);
-        return Err(CommandError::new(Exit::Nothing, message));
+        return Err(CliError::new(Exit::Nothing, message));
     }
     let runs_per_scenario = seeds.map_or(1, |seeds| seeds.count);
     if runs_per_scenario == 0 {
         let message = "the range of seeds is empty: A..B excludes B, so 5..6 is one seed";
-        return Err(CommandError::new(Exit::Nothing, message));
+        return Err(CliError::new(Exit::Nothing, message));
     }
     let pool = start_threads(args.jobs)?;
     let mut regressions = args.out.as_deref().map(RegressionStore::open).transpose()?;

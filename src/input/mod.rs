@@ -5,7 +5,7 @@ pub(crate) mod module;
 pub(crate) mod programs;
 
 use crate::Program;
-use crate::exit::CommandError;
+use crate::exit::CliError;
 use crate::files::plain_io_error;
 use crate::io::Io;
 use crate::output::report_folder::is_report;
@@ -45,7 +45,7 @@ pub(crate) fn find_scenario_files(
     program: &Program,
     paths: &[PathBuf],
     io: &mut Io,
-) -> Result<Vec<PathBuf>, CommandError> {
+) -> Result<Vec<PathBuf>, CliError> {
     let mut files = Vec::new();
     let mut skipped = Vec::new();
     let mut has_error = false;
@@ -86,7 +86,7 @@ pub(crate) fn find_scenario_files(
         }
     }
     if has_error {
-        return Err(CommandError::PRINTED);
+        return Err(CliError::PRINTED);
     }
     print_skipped(&skipped, io);
     let mut known = std::collections::BTreeSet::new();
@@ -228,7 +228,7 @@ pub(crate) fn load_scenarios(
     paths: &[PathBuf],
     quiet: bool,
     io: &mut Io,
-) -> Result<Vec<(PathBuf, LoadedScenario)>, CommandError> {
+) -> Result<Vec<(PathBuf, LoadedScenario)>, CliError> {
     let files = find_scenario_files(program, paths, io)?;
     let file_count = files.len();
     let load = |path: PathBuf| load_scenario(program, &path, io).map(|loaded| (path, loaded));
@@ -238,7 +238,7 @@ pub(crate) fn load_scenarios(
         if file_count > 1 {
             io.print_error(&format!("{invalid_count} of {file_count} scenario files cannot be run, so nothing was run: correct them, or leave them out"));
         }
-        return Err(CommandError::PRINTED);
+        return Err(CliError::PRINTED);
     }
     if !quiet {
         for (path, loaded) in &loaded {

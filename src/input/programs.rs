@@ -1,7 +1,7 @@
 //! `--programs`: runs the command for unchanged Linux programs.
 
 use crate::Program;
-use crate::exit::CommandError;
+use crate::exit::CliError;
 use crate::io::Io;
 use interregnum_sim::registry::AnySystem;
 use std::path::Path;
@@ -25,7 +25,7 @@ mod available {
         program: &Program,
         path: &Path,
         io: &mut Io,
-    ) -> Result<(Program, Option<String>), CommandError> {
+    ) -> Result<(Program, Option<String>), CliError> {
         let with_path = |error| path_error(path, &error);
         let bytes = crate::input::read_up_to(path, MAX_FILE_BYTES as u64).map_err(with_path)?;
         let absolute = std::path::absolute(path).map_err(with_path)?;
@@ -39,7 +39,7 @@ mod available {
                     &bytes,
                     &mistakes,
                 ));
-                return Err(CommandError::PRINTED);
+                return Err(CliError::PRINTED);
             }
         };
         let subject = subject_of(&programs);
@@ -83,7 +83,7 @@ mod available {
     }
 
     /// Returns the JSON schema of the file.
-    pub(crate) fn schema() -> Result<serde_json::Value, CommandError> {
+    pub(crate) fn schema() -> Result<serde_json::Value, CliError> {
         Ok(Programs::schema())
     }
 }
@@ -103,7 +103,7 @@ mod available {
         _: &Program,
         _: &Path,
         _: &mut Io,
-    ) -> Result<(Program, Option<String>), CommandError> {
+    ) -> Result<(Program, Option<String>), CliError> {
         Err(MISSING.into())
     }
 
@@ -111,7 +111,7 @@ mod available {
         Err(MISSING)
     }
 
-    pub(crate) fn schema() -> Result<serde_json::Value, CommandError> {
+    pub(crate) fn schema() -> Result<serde_json::Value, CliError> {
         Err(MISSING.into())
     }
 }

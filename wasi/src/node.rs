@@ -1,7 +1,7 @@
 //! The machine of a node. A step gives the module its input, runs it until it waits, and turns its output into effects.
 
 use crate::module::{Module, Process};
-use crate::os::{Cause, Command, Files, Interrupt, Os, Output, Record, Stop, Ticket};
+use crate::os::{Cause, Files, Interrupt, Launch, Os, Output, Record, Stop, Ticket};
 use interregnum_core::{
     Context, DiskImage, DiskOutcome, Input, Machine, Never, NodeId, ProcessId, Span, StableHash,
     Window,
@@ -30,7 +30,7 @@ const MAX_WAIT: Span = Span::secs(365 * 24 * 3_600);
 #[derive(Debug)]
 pub(crate) struct Config {
     pub(crate) module: Arc<Module>,
-    pub(crate) command: Arc<Command>,
+    pub(crate) launch: Arc<Launch>,
     pub(crate) level: Level,
     pub(crate) node_count: u8,
     /// The request `topology`, if the workload has it.
@@ -118,7 +118,7 @@ impl Machine for Node {
                 Files::default()
             }
         };
-        let os = Os::new(Arc::clone(&config.command), files, seed);
+        let os = Os::new(Arc::clone(&config.launch), files, seed);
         let mut node = Self {
             process: Process::new(&config.module, os)
                 .expect("the module has started when it was loaded"),

@@ -3,7 +3,7 @@
 use crate::checks::{Conduct, LIMITS, RUNS, STEPS};
 use crate::module::Module;
 use crate::node::{Config, Node};
-use crate::os::{Command, Record};
+use crate::os::{Launch, Record};
 use interregnum_files::Level;
 use interregnum_sim::cluster::ProgramOutputs;
 use interregnum_sim::prelude::*;
@@ -95,10 +95,10 @@ impl System for WasiSystem {
         })?;
         let arguments = ["node".to_owned()].into_iter().chain(args.iter().cloned()).collect();
         let environment = env.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        let command = Arc::new(Command { arguments, environment, fuel: *fuel });
+        let launch = Arc::new(Launch { arguments, environment, fuel: *fuel });
         let topology = (setup.load.name == Kind::Broadcast).then(|| grid(node_count));
         let level = if setup.settings.posix_files { Level::Posix } else { Level::Linux };
-        let config = Arc::new(Config { module, command, level, node_count, topology });
+        let config = Arc::new(Config { module, launch, level, node_count, topology });
         Ok(Deployment::one_each(node_count, |_| Arc::clone(&config)))
     }
 

@@ -23,7 +23,7 @@ use interregnum_sim::internal::{Chronicle, Entry};
 use interregnum_sim::run::latency::Outage;
 use interregnum_sim::run::outcome::{Outcome, as_hex};
 use node_names::{Names, NodeNames};
-use scene::{LinkChange, NodeHistory};
+use scene::{LinkChange, NodeStates};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
@@ -53,7 +53,7 @@ pub(crate) struct Story {
     /// Sentences that belong to no moment.
     pub(crate) notes: Vec<String>,
     /// The nodes that pictures show, the most eventful first.
-    pub(crate) nodes: Vec<NodeHistory>,
+    pub(crate) nodes: Vec<NodeStates>,
     /// The number of further nodes.
     pub(crate) hidden_nodes: u64,
     /// The changes of the cut links between the shown nodes.

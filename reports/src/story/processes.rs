@@ -1,7 +1,7 @@
 //! Tells the stops, starts and pauses of processes, and follows the condition of each node.
 
 use super::node_names::Names;
-use super::scene::{Condition, NodeHistory};
+use super::scene::{Condition, NodeStates};
 use super::{Moment, MomentKind};
 use interregnum_core::{NodeId, ProcessId};
 use interregnum_sim::cluster::event::CrashCause;
@@ -89,10 +89,10 @@ impl Processes {
 }
 
 /// Returns the moments of processes, and the history of each node.
-pub(super) fn follow(chronicle: &Chronicle, names: Names<'_>) -> (Vec<Moment>, Vec<NodeHistory>) {
+pub(super) fn follow(chronicle: &Chronicle, names: Names<'_>) -> (Vec<Moment>, Vec<NodeStates>) {
     let mut histories = BTreeMap::new();
     for node in chronicle.nodes.iter() {
-        histories.insert(node, NodeHistory::new(node, names.nodes.of_node(node)));
+        histories.insert(node, NodeStates::new(node, names.nodes.of_node(node)));
     }
     let mut nodes = BTreeMap::<NodeId, Processes>::new();
     let mut moments = Vec::<Moment>::new();

@@ -43,7 +43,7 @@ impl Condition {
 
 /// The changes of one node. Each lasts from its virtual time to the next one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct NodeHistory {
+pub(crate) struct NodeStates {
     /// The number of the node.
     pub(crate) node: u8,
     /// Its name.
@@ -54,7 +54,7 @@ pub(crate) struct NodeHistory {
     pub(crate) descriptions: Vec<(u64, String)>,
 }
 
-impl NodeHistory {
+impl NodeStates {
     pub(super) const fn new(node: NodeId, name: String) -> Self {
         Self { node: node.0, name, conditions: Vec::new(), descriptions: Vec::new() }
     }
@@ -97,7 +97,7 @@ pub(crate) fn moved_first<'l>(lanes: &[&'l RoleLane]) -> Vec<&'l RoleLane> {
 }
 
 /// Returns the nodes that faults have stopped, then those that have taken a role over, and then others.
-pub(super) fn most_eventful(mut rest: Vec<NodeHistory>, lanes: &[&RoleLane]) -> Vec<NodeHistory> {
+pub(super) fn most_eventful(mut rest: Vec<NodeStates>, lanes: &[&RoleLane]) -> Vec<NodeStates> {
     let mut successors = NodeSet::EMPTY;
     for pair in lanes.iter().flat_map(|lane| lane.terms.windows(2)) {
         if let Some(node) = node_of(&pair[1]).filter(|node| node_of(&pair[0]) != Some(*node)) {
@@ -113,7 +113,7 @@ pub(super) fn most_eventful(mut rest: Vec<NodeHistory>, lanes: &[&RoleLane]) -> 
     chosen
 }
 
-pub(super) fn link_changes(chronicle: &Chronicle, nodes: &[NodeHistory]) -> Vec<LinkChange> {
+pub(super) fn link_changes(chronicle: &Chronicle, nodes: &[NodeStates]) -> Vec<LinkChange> {
     let shown = NodeSet::from_iter(nodes.iter().map(|history| NodeId(history.node)));
     let mut changes = Vec::new();
     for (at_ns, entry) in &chronicle.entries {
@@ -135,7 +135,7 @@ impl Story {
     }
 
     /// Returns the first `count` of the most eventful nodes, in the order of their numbers.
-    pub(crate) fn shown_nodes(&self, count: usize) -> Vec<&NodeHistory> {
+    pub(crate) fn shown_nodes(&self, count: usize) -> Vec<&NodeStates> {
         let mut nodes = Vec::from_iter(self.nodes.iter().take(count));
         nodes.sort_by_key(|history| history.node);
         nodes

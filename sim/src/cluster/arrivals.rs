@@ -2,8 +2,8 @@
 //! Also fires timers.
 
 use super::{
-    BACKLOG_LIMIT, Cluster, DelaySelector, Delivery, Driver, LocalSync, PendingAction, Process,
-    QueuedInput,
+    BACKLOG_LIMIT, Cluster, DelaySelector, Delivery, LocalSync, PendingAction, Process,
+    QueuedInput, Scheduler,
 };
 use crate::cluster::event::{Client, DiskResult, DropCause, Event};
 use crate::scenario::SeamSide;
@@ -28,9 +28,9 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         action: PendingAction<M>,
         after: Span,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
-        driver.schedule_action(self.pending_actions.insert(action), after);
+        scheduler.schedule_action(self.pending_actions.insert(action), after);
     }
 
     pub(super) fn schedule_delivery(
@@ -38,9 +38,9 @@ impl<M: Machine> Cluster<M> {
         receiver_index: usize,
         delivery: Delivery<M>,
         after: Span,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
-        self.schedule(PendingAction::Delivery { receiver_index, delivery }, after, driver);
+        self.schedule(PendingAction::Delivery { receiver_index, delivery }, after, scheduler);
     }
 
     /// Returns true if the action is an answer to a client.
@@ -54,27 +54,27 @@ impl<M: Machine> Cluster<M> {
     pub(crate) fn carry_out(
         &mut self,
         key: u32,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) -> Option<ArrivedReply<M>> {
         // The action is missing if a damaged recording completes the same disk operation twice.
         self.pending_actions.get(key)?;
         match self.pending_actions.take(key) {
             PendingAction::Delivery { receiver_index, delivery } => {
-                self.deliver_or_queue(receiver_index, delivery, driver)
+                self.deliver_or_queue(receiver_index, delivery, scheduler)
             }
             PendingAction::Reply { client, id, reply, cause } => {
-                driver.set_cause(cause);
+                scheduler.set_cause(cause);
                 return Some(ArrivedReply { client, id, reply });
             }
-            PendingAction::EndSync(sync) => self.complete_sync(sync, driver),
-            PendingAction::SharedDisk(request) => self.handle_disk_request(request, driver),
-            PendingAction::Spawn(process_index) => self.start_if_needed(process_index, driver),
-            PendingAction::Boot(process_index) => self.boot(process_index, driver),
-            PendingAction::NoticeBreak(ends) => self.notice_break(ends, driver),
-            PendingAction::Reconnect(ends) => self.reconnect(ends, driver),
-            PendingAction::Kernel(step) => self.wake_kernel(step, driver),
+            PendingAction::EndSync(sync) => self.complete_sync(sync, scheduler),
+            PendingAction::SharedDisk(request) => self.handle_disk_request(request, scheduler),
+            PendingAction::Spawn(process_index) => self.start_if_needed(process_index, scheduler),
+            PendingAction::Boot(process_index) => self.boot(process_index, scheduler),
+            PendingAction::NoticeBreak(ends) => self.notice_break(ends, scheduler),
+            PendingAction::Reconnect(ends) => self.reconnect(ends, scheduler),
+            PendingAction::Kernel(step) => self.wake_kernel(step, scheduler),
             PendingAction::EndDelay(key) => {
-                self.release_delayed(DelaySelector::SlowAction(key), driver)
+                self.release_delayed(DelaySelector::SlowAction(key), scheduler)
             }
         }
         None
@@ -82,26 +82,26 @@ impl<M: Machine> Cluster<M> {
 
     /// Ends a sync on a node's own disk, and hands its result to the process.
     #[inline(never)]
-    pub(super) fn complete_sync(&mut self, sync: LocalSync<M>, driver: &mut impl Driver<M>) {
+    pub(super) fn complete_sync(&mut self, sync: LocalSync<M>, scheduler: &mut impl Scheduler<M>) {
         let LocalSync { process_index, life, volume, sync_point, ticket } = sync;
-        if self.interrupt_at_sync(process_index, life, &ticket, SeamSide::Before, driver) {
+        if self.interrupt_at_sync(process_index, life, &ticket, SeamSide::Before, scheduler) {
             return;
         }
         let disk = self.processes[process_index].id.node;
         let (outcome, cause) =
-            self.end_sync((process_index, life), disk, volume, (sync_point, &ticket), driver);
-        self.interrupt_at_sync(process_index, life, &ticket, SeamSide::After, driver);
+            self.end_sync((process_index, life), disk, volume, (sync_point, &ticket), scheduler);
+        self.interrupt_at_sync(process_index, life, &ticket, SeamSide::After, scheduler);
         let process = &self.processes[process_index];
         // This fast path saves 2.5 % of the instructions of steady `paxos`.
         if self.can_receive(process) && process.life == life {
-            driver.set_cause(cause);
+            scheduler.set_cause(cause);
             let event =
                 Event::DiskDone { process: process.id, ticket: &ticket, end: result_of(&outcome) };
-            driver.see_frequent(self, &event);
-            return self.step(process_index, Input::Disk { ticket, outcome }, driver);
+            scheduler.see_frequent(self, &event);
+            return self.step(process_index, Input::Disk { ticket, outcome }, scheduler);
         }
         let input = Input::Disk { ticket, outcome };
-        self.deliver_or_queue(process_index, Delivery::for_life(life, input, cause), driver);
+        self.deliver_or_queue(process_index, Delivery::for_life(life, input, cause), scheduler);
     }
 
     /// Returns true if the process receives any input at once: it runs, and no fault may delay or interrupt it.
@@ -118,52 +118,52 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         mut delivery: Delivery<M>,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         if let Input::Message { from, .. } = &delivery.input {
             let ends = self.process_index(*from).map(|sender_index| [sender_index, process_index]);
             if self.record_loss_if_cut(from.node, self.processes[process_index].id.node)
                 || ends.is_some_and(|ends| self.is_on_broken_connection(ends, delivery.id))
             {
-                return self.drop_delivery(process_index, &delivery, DropCause::Cut, driver);
+                return self.drop_delivery(process_index, &delivery, DropCause::Cut, scheduler);
             }
         }
         if !self.processes[process_index].is_up {
-            return self.drop_delivery(process_index, &delivery, DropCause::Down, driver);
+            return self.drop_delivery(process_index, &delivery, DropCause::Down, scheduler);
         }
         if !self.loaded_nodes.is_empty() {
-            let Some(due) = self.wait_for_turn(process_index, delivery, driver) else { return };
+            let Some(due) = self.wait_for_turn(process_index, delivery, scheduler) else { return };
             delivery = due;
         }
         let process = &mut self.processes[process_index];
         if let Some(&fault) = process.faults_keeping_paused.front() {
             // Disk results and timers are kept however long the pause lasts, because they arrive only once.
             if delivery.is_from_network() && process.backlog.len() >= BACKLOG_LIMIT {
-                return self.drop_delivery(process_index, &delivery, DropCause::Backlog, driver);
+                return self.drop_delivery(process_index, &delivery, DropCause::Backlog, scheduler);
             }
             process.backlog.push_back(QueuedInput::Delivery(delivery));
             return self.record_fault_effect(fault);
         }
-        self.deliver(process_index, delivery, driver);
+        self.deliver(process_index, delivery, scheduler);
     }
 
-    /// Drops an input that cannot reach its process. Only lost messages are shown to the driver.
+    /// Drops an input that cannot reach its process. Only lost messages are shown to the scheduler.
     pub(super) fn drop_delivery(
         &mut self,
         process_index: usize,
         delivery: &Delivery<M>,
         why: DropCause,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         if let Input::Message { from, message } = &delivery.input {
             let id = delivery.id;
             let to = self.processes[process_index].id;
-            driver.see(self, &Event::Dropped { id, from: *from, to, message, why });
+            scheduler.see(self, &Event::Dropped { id, from: *from, to, message, why });
             if why == DropCause::Down {
-                self.refuse(process_index, *from, message, driver);
+                self.refuse(process_index, *from, message, scheduler);
             }
             if let Some(sender_index) = self.process_index(*from) {
-                self.break_connection([sender_index, process_index], id, driver);
+                self.break_connection([sender_index, process_index], id, scheduler);
             }
         }
     }
@@ -173,7 +173,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         delivery: Delivery<M>,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let process = &self.processes[process_index];
         if delivery.life.is_some_and(|life| life != process.life) {
@@ -183,28 +183,28 @@ impl<M: Machine> Cluster<M> {
             connections.starting.remove(&process_index);
         }
         let event = delivery.event_at(process.id);
-        let seam = if self.seam_watches.is_empty() { None } else { driver.seam_at(&event) };
+        let seam = if self.seam_watches.is_empty() { None } else { scheduler.seam_at(&event) };
         if seam.is_some()
             && let Some(interruption) =
                 self.reach_seam(process_index, SeamSide::Before, &[seam], None)
         {
-            self.interrupt(process_index, interruption, driver);
+            self.interrupt(process_index, interruption, scheduler);
             // A paused process receives this input first when it resumes.
             let process = &mut self.processes[process_index];
             return match process.is_up {
                 true => process.backlog.push_front(QueuedInput::Delivery(delivery)),
-                false => self.drop_delivery(process_index, &delivery, DropCause::Down, driver),
+                false => self.drop_delivery(process_index, &delivery, DropCause::Down, scheduler),
             };
         }
-        driver.set_cause(delivery.cause);
-        driver.see(self, &event);
+        scheduler.set_cause(delivery.cause);
+        scheduler.see(self, &event);
         if seam.is_some()
             && let Some(interruption) =
                 self.reach_seam(process_index, SeamSide::After, &[seam], None)
         {
             self.plan_interruption(process_index, interruption);
         }
-        self.step(process_index, delivery.input, driver);
+        self.step(process_index, delivery.input, scheduler);
     }
 
     /// Fires a timer if it is still armed. If the process is paused, the timer fires after the pause.
@@ -212,7 +212,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         timer_index: usize,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let process = &mut self.processes[process_index];
         if !process.is_up {
@@ -227,8 +227,8 @@ impl<M: Machine> Cluster<M> {
         known_timer.is_armed = false;
         let id = process.id;
         let timer = known_timer.timer.clone();
-        driver.see_frequent(self, &Event::Fired { process: id, timer: &timer });
-        self.step(process_index, Input::Timer(timer), driver);
+        scheduler.see_frequent(self, &Event::Fired { process: id, timer: &timer });
+        self.step(process_index, Input::Timer(timer), scheduler);
     }
 }
 

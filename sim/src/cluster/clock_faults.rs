@@ -1,7 +1,7 @@
 //! Faults of clocks and their repair. Timers and watchdogs run on the node's clock, so a change of its rate changes the
 //! time at which they are due.
 
-use super::{Cluster, Driver, Miss, remove_first};
+use super::{Cluster, Miss, Scheduler, remove_first};
 use crate::cluster::clock::{Clock, ClockChange, STANDSTILL};
 use crate::cluster::event::Event;
 use interregnum_core::{Machine, NodeId};
@@ -88,7 +88,7 @@ impl<M: Machine> Cluster<M> {
         node: NodeId,
         fault: u32,
         effect: ClockFaultEffect,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let clocks = &mut self.nodes[node.index()].clocks;
         clocks.effects.push_back((fault, effect));
@@ -100,23 +100,23 @@ impl<M: Machine> Cluster<M> {
                 let is_unchanged = clocks.current_ppm == clocks.base_ppm;
                 self.record_miss(fault, if is_unchanged { Miss::NoChange } else { Miss::Preceded });
             }
-            ClockFaultEffect::Rate(_) => self.update_clock_rate(node, driver),
-            ClockFaultEffect::Step(ns) => self.change_clock(node, ClockChange::Step(ns), driver),
+            ClockFaultEffect::Rate(_) => self.update_clock_rate(node, scheduler),
+            ClockFaultEffect::Step(ns) => self.change_clock(node, ClockChange::Step(ns), scheduler),
         }
     }
 
     /// Suspends the computer of a node on behalf of `fault`. Running processes pause, no process starts, and clocks
     /// stand still.
-    pub(crate) fn suspend(&mut self, node: NodeId, fault: u32, driver: &mut impl Driver<M>) {
+    pub(crate) fn suspend(&mut self, node: NodeId, fault: u32, scheduler: &mut impl Scheduler<M>) {
         for process_index in self.processes_of(node) {
             let process = &mut self.processes[process_index];
             if !process.is_up {
                 process.faults_keeping_down.insert(fault);
             } else if !process.faults_keeping_paused.contains(&fault) {
-                self.pause(process_index, fault, driver);
+                self.pause(process_index, fault, scheduler);
             }
         }
-        self.apply_clock_fault(node, fault, ClockFaultEffect::Rate(STANDSTILL), driver);
+        self.apply_clock_fault(node, fault, ClockFaultEffect::Rate(STANDSTILL), scheduler);
     }
 
     /// Returns the faults that suspend the computer of a node.
@@ -125,24 +125,29 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Ends the effect of `fault` on the clocks of a node.
-    pub(crate) fn restore_clock(&mut self, node: NodeId, fault: u32, driver: &mut impl Driver<M>) {
+    pub(crate) fn restore_clock(
+        &mut self,
+        node: NodeId,
+        fault: u32,
+        scheduler: &mut impl Scheduler<M>,
+    ) {
         let clocks = &mut self.nodes[node.index()].clocks;
         let Some((_, effect)) = remove_first(&mut clocks.effects, |(by, _)| *by == fault) else {
             return;
         };
         clocks.standstills.retain(|other| *other != fault);
         match effect {
-            ClockFaultEffect::Rate(_) => self.update_clock_rate(node, driver),
+            ClockFaultEffect::Rate(_) => self.update_clock_rate(node, scheduler),
             ClockFaultEffect::Step(ns) => {
-                self.change_clock(node, ClockChange::Step(ns.saturating_neg()), driver);
+                self.change_clock(node, ClockChange::Step(ns.saturating_neg()), scheduler);
             }
         }
     }
 
     /// Ends the effects of all faults on the clocks of a node.
-    pub(crate) fn heal_clock(&mut self, node: NodeId, driver: &mut impl Driver<M>) {
+    pub(crate) fn heal_clock(&mut self, node: NodeId, scheduler: &mut impl Scheduler<M>) {
         while let Some(&(fault, _)) = self.nodes[node.index()].clocks.effects.front() {
-            self.restore_clock(node, fault, driver);
+            self.restore_clock(node, fault, scheduler);
         }
     }
 
@@ -156,7 +161,7 @@ impl<M: Machine> Cluster<M> {
     ///
     /// A timer waits until the node's clock has counted a span, so a new rate moves the true time at which it fires.
     /// For example, if a timer has 10 ms left and the clock now runs at half the rate, it fires in 20 ms of true time.
-    fn update_clock_rate(&mut self, node: NodeId, driver: &mut impl Driver<M>) {
+    fn update_clock_rate(&mut self, node: NodeId, scheduler: &mut impl Scheduler<M>) {
         let clocks = &mut self.nodes[node.index()].clocks;
         let (ppm, fault) = clocks.rate();
         if ppm == clocks.current_ppm {
@@ -164,11 +169,11 @@ impl<M: Machine> Cluster<M> {
         }
         clocks.current_ppm = ppm;
         let old = clocks.clock.clone();
-        self.change_clock(node, ClockChange::Rate(ppm), driver);
+        self.change_clock(node, ClockChange::Rate(ppm), scheduler);
         let new = self.nodes[node.index()].clocks.clock.clone();
-        let mut has_moved_timer = self.reschedule_watchdog(node, &old, &new, driver);
+        let mut has_moved_timer = self.reschedule_watchdog(node, &old, &new, scheduler);
         for process_index in self.processes_of(node) {
-            has_moved_timer |= driver.reschedule_timers(process_index, &old, &new);
+            has_moved_timer |= scheduler.reschedule_timers(process_index, &old, &new);
         }
         if has_moved_timer && let Some(fault) = fault {
             self.record_fault_effect(fault);
@@ -179,10 +184,10 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         node: NodeId,
         change: ClockChange,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
-        self.nodes[node.index()].clocks.clock.change(driver.now(), change);
-        driver.see(self, &Event::ClockChanged { node, change });
+        self.nodes[node.index()].clocks.clock.change(scheduler.now(), change);
+        scheduler.see(self, &Event::ClockChanged { node, change });
     }
 
     /// Moves the watchdog's expiry from the clock `old` to the clock `new`. Returns true if the watchdog was set.
@@ -193,9 +198,9 @@ impl<M: Machine> Cluster<M> {
         node: NodeId,
         old: &Clock,
         new: &Clock,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) -> bool {
-        let now = driver.now();
+        let now = scheduler.now();
         let old_state = &self.nodes[node.index()];
         let due = old_state.watchdog_due.filter(|due| *due >= now);
         let time_left = old_state.watchdog_time_left.or_else(|| Some(old.elapsed(now, due?)));
@@ -204,7 +209,7 @@ impl<M: Machine> Cluster<M> {
             self.disable_watchdog(node);
             self.nodes[node.index()].watchdog_time_left = Some(time_left);
         } else {
-            self.set_watchdog(node, Some(time_left), driver);
+            self.set_watchdog(node, Some(time_left), scheduler);
         }
         true
     }

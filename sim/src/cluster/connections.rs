@@ -5,7 +5,7 @@
 
 use super::event::MessageId;
 use super::rng::{RandomSource, SeededRng};
-use super::{Cluster, Delivery, Driver, PendingAction, QueuedInput};
+use super::{Cluster, Delivery, PendingAction, QueuedInput, Scheduler};
 use interregnum_core::{Effect, Input, Machine, Span, StableHash};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -67,7 +67,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         [from, to]: [usize; 2],
         lost: MessageId,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let Some(all) = &mut self.connections else { return };
         if !all.passing([from, to]).contains(&lost.0) {
@@ -81,19 +81,23 @@ impl<M: Machine> Cluster<M> {
         let times = [(); 2].map(|()| all.rng.log_uniform(all.delay, all.delay.times(32)));
         let attempt = times[0].max(times[1]) + all.delay;
         for (ends, after) in directions([from, to]).zip(times) {
-            self.schedule(PendingAction::NoticeBreak(ends), after, driver);
+            self.schedule(PendingAction::NoticeBreak(ends), after, scheduler);
         }
-        self.schedule(PendingAction::Reconnect([from, to]), attempt, driver);
+        self.schedule(PendingAction::Reconnect([from, to]), attempt, scheduler);
     }
 
     /// Breaks the connections of a process that stops. What it has sent may still arrive, but nothing reaches its next life.
-    pub(super) fn break_connections_of(&mut self, stopped: usize, driver: &mut impl Driver<M>) {
+    pub(super) fn break_connections_of(
+        &mut self,
+        stopped: usize,
+        scheduler: &mut impl Scheduler<M>,
+    ) {
         let next = MessageId(self.sent_message_count + 1);
         let Some(all) = &mut self.connections else { return };
         all.passing([stopped, stopped]).start = next.0;
         all.starting.remove(&stopped);
         for peer in (0..self.processes.len()).filter(|peer| *peer != stopped) {
-            self.break_connection([stopped, peer], next, driver);
+            self.break_connection([stopped, peer], next, scheduler);
             if let Some(all) = &mut self.connections {
                 *all.passing([peer, stopped]) = 0..0;
             }
@@ -101,16 +105,20 @@ impl<M: Machine> Cluster<M> {
     }
 
     #[cold]
-    pub(super) fn notice_break(&mut self, [peer, own]: [usize; 2], driver: &mut impl Driver<M>) {
-        self.break_connection([own, peer], MessageId(self.sent_message_count + 1), driver);
+    pub(super) fn notice_break(
+        &mut self,
+        [peer, own]: [usize; 2],
+        scheduler: &mut impl Scheduler<M>,
+    ) {
+        self.break_connection([own, peer], MessageId(self.sent_message_count + 1), scheduler);
         if let Some(all) = &mut self.connections {
             *all.passing([peer, own]) = 0..0;
         }
-        self.tell([peer, own], ConnectionNews::Broken, driver);
+        self.tell([peer, own], ConnectionNews::Broken, scheduler);
     }
 
     #[cold]
-    pub(super) fn reconnect(&mut self, ends: [usize; 2], driver: &mut impl Driver<M>) {
+    pub(super) fn reconnect(&mut self, ends: [usize; 2], scheduler: &mut impl Scheduler<M>) {
         let Some(all) = &mut self.connections else { return };
         let succeeds = directions(ends).all(|ends| {
             let [from, to] = ends.map(|index| &self.processes[index]);
@@ -119,23 +127,28 @@ impl<M: Machine> Cluster<M> {
         });
         if !succeeds {
             let delay = all.delay;
-            return self.schedule(PendingAction::Reconnect(ends), delay, driver);
+            return self.schedule(PendingAction::Reconnect(ends), delay, scheduler);
         }
         all.passing
             .extend(directions(ends).map(|ends| (ends, self.sent_message_count + 1..u64::MAX)));
         for ends in directions(ends) {
-            self.tell(ends, ConnectionNews::Restored, driver);
+            self.tell(ends, ConnectionNews::Restored, scheduler);
         }
     }
 
-    fn tell(&mut self, [peer, own]: [usize; 2], news: ConnectionNews, driver: &mut impl Driver<M>) {
+    fn tell(
+        &mut self,
+        [peer, own]: [usize; 2],
+        news: ConnectionNews,
+        scheduler: &mut impl Scheduler<M>,
+    ) {
         let Some(message) = self.connections.as_ref().map(|all| (all.news)(news)) else { return };
         let delivery = Delivery::new(Input::Message { from: self.processes[peer].id, message });
         let receiver = &mut self.processes[own];
         if receiver.is_paused() {
             receiver.backlog.push_back(QueuedInput::Delivery(delivery));
         } else if receiver.is_up {
-            self.deliver(own, delivery, driver);
+            self.deliver(own, delivery, scheduler);
         }
     }
 }

@@ -2,7 +2,7 @@
 //! until the slots are written again.
 
 use super::disk_content::{DurableContent, PowerLossOutcome, SlotDefect};
-use super::{Cluster, Driver, Miss};
+use super::{Cluster, Miss, Scheduler};
 use crate::cluster::clock::ClockChange;
 use crate::cluster::event::{Event, Harm};
 use crate::cluster::rng::SeededRng;
@@ -70,7 +70,7 @@ impl<M: Machine> Cluster<M> {
         cause: DamageCause,
         may_damage: MayDamage<'_>,
         rng: &mut SeededRng,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) -> usize {
         let mut damaged_count = 0;
         for volume in 0..self.volume_count(node) {
@@ -92,7 +92,7 @@ impl<M: Machine> Cluster<M> {
                         SlotDefect::Unreadable => Harm::Unreadable,
                     };
                     self.add_affected_record(cause.fault, record_kind);
-                    driver.see(self, &Event::Damaged { node, at, harm, record: record_kind });
+                    scheduler.see(self, &Event::Damaged { node, at, harm, record: record_kind });
                     damaged_count += 1;
                 }
             }
@@ -125,7 +125,7 @@ impl<M: Machine> Cluster<M> {
 
     /// Replaces the node's disk by a blank one. The node's processes must be stopped first. Returns true if the disk
     /// was not empty.
-    pub(crate) fn replace_disk(&mut self, node: NodeId, driver: &mut impl Driver<M>) -> bool {
+    pub(crate) fn replace_disk(&mut self, node: NodeId, scheduler: &mut impl Scheduler<M>) -> bool {
         let mut was_in_use = false;
         for volume in 0..self.volume_count(node) {
             let storage = self.volume(node, volume);
@@ -135,7 +135,7 @@ impl<M: Machine> Cluster<M> {
         self.end_disk_operations(node);
         self.nodes[node.index()].has_replaced_disk |= was_in_use;
         if was_in_use {
-            driver.see(self, &Event::Replaced { node });
+            scheduler.see(self, &Event::Replaced { node });
         }
         was_in_use
     }
@@ -160,24 +160,24 @@ impl<M: Machine> Cluster<M> {
         clock_reading: LocalTime,
         next_outcome: &mut dyn FnMut() -> PowerLossOutcome,
         may_tear: MayDamage<'_>,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) -> bool {
         let mut has_lost_change = false;
         self.end_disk_operations(node);
         self.forget_spawned_processes(node);
         self.disable_watchdog(node);
-        let showed = self.clock(node).monotonic(driver.now());
-        self.change_clock(node, ClockChange::Restarted { showed, shows: clock_reading }, driver);
+        let showed = self.clock(node).monotonic(scheduler.now());
+        self.change_clock(node, ClockChange::Restarted { showed, shows: clock_reading }, scheduler);
         for volume in 0..self.volume_count(node) {
             let full_sync_point = self.volume(node, volume).full_sync_point();
             while self.is_covered(node, volume, full_sync_point) {
                 let outcome = next_outcome();
                 if outcome == PowerLossOutcome::Kept {
-                    self.make_next_durable(node, volume, driver);
+                    self.make_next_durable(node, volume, scheduler);
                     continue;
                 }
                 let Some(change) = self.volume(node, volume).remove_next() else { break };
-                self.show_lost_change(node, &change, driver);
+                self.show_lost_change(node, &change, scheduler);
                 has_lost_change = true;
                 let Some(stored) = change.stored() else { continue };
                 let at = stored.home;
@@ -187,7 +187,7 @@ impl<M: Machine> Cluster<M> {
                 if outcome == PowerLossOutcome::Torn && may_tear(node, at, record) {
                     let torn = DurableContent::Defective(SlotDefect::Damaged, fault);
                     self.volume(node, volume).set_content(at.slot, torn);
-                    driver.see(self, &Event::Damaged { node, at, harm: Harm::Torn, record });
+                    scheduler.see(self, &Event::Damaged { node, at, harm: Harm::Torn, record });
                 }
             }
         }

@@ -7,8 +7,8 @@
 use super::disk_content::{ChangeKind, DiskChange, StoredRecord};
 use super::storage::SyncPoint;
 use super::{
-    Cluster, Delivery, DiskAccess, DiskDelay, DiskFaultEffect, DiskOperation, Driver, Miss,
-    PendingAction, TraceMark,
+    Cluster, Delivery, DiskAccess, DiskDelay, DiskFaultEffect, DiskOperation, Miss, PendingAction,
+    Scheduler, TraceMark,
 };
 use crate::cluster::event::{Event, Harm};
 use interregnum_core::{
@@ -47,17 +47,17 @@ impl<M: Machine> Cluster<M> {
         volume: u8,
         slot: DiskSlot,
         ticket: M::Ticket,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let id = self.processes[process_index].id;
         let life = self.processes[process_index].life;
-        let outcome = self.read_slot(id.node, volume, slot, id, driver);
+        let outcome = self.read_slot(id.node, volume, slot, id, scheduler);
         let delivery =
             Delivery::for_life(life, Input::Disk { ticket, outcome }, TraceMark::default());
-        let after = driver.sync_duration(id.node);
+        let after = scheduler.sync_duration(id.node);
         let action = PendingAction::Delivery { receiver_index: process_index, delivery };
         let key = self.pending_actions.insert(action);
-        self.schedule_from_disk(id.node, id.node, key, after, driver);
+        self.schedule_from_disk(id.node, id.node, key, after, scheduler);
     }
 
     /// Returns the result of a read by process `requester`.
@@ -67,19 +67,20 @@ impl<M: Machine> Cluster<M> {
         volume: u8,
         slot: DiskSlot,
         requester: ProcessId,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) -> DiskOutcome<M::Record> {
-        if driver.has_disk_faults() {
+        if scheduler.has_disk_faults() {
             let record_kind = self.record_kind_at(disk, volume, slot);
             let read = DiskAccess { record_kind, ..DiskAccess::of(DiskOperation::Read) };
-            match driver.disk_fault_effect(self, disk, requester.node, read) {
+            match scheduler.disk_fault_effect(self, disk, requester.node, read) {
                 DiskFaultEffect::Fails { error, .. } => return DiskOutcome::Failed(error),
                 DiskFaultEffect::Stale { fault } => {
                     if let Some(content) = self.volume(disk, volume).read_stale(slot) {
                         self.record_fault_effect(fault);
                         self.add_affected_record(fault, record_kind);
                         let at = DiskPlace { volume: self.volume_name(disk, volume), slot };
-                        driver.see(self, &Event::Misread { process: requester, at, stale: true });
+                        scheduler
+                            .see(self, &Event::Misread { process: requester, at, stale: true });
                         return DiskOutcome::Read(Box::new(content));
                     }
                 }
@@ -100,10 +101,10 @@ impl<M: Machine> Cluster<M> {
         disk: NodeId,
         volume: u8,
         mut change: DiskChange<M::Record>,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
-        if driver.has_disk_faults() {
-            change = self.apply_write_faults(disk, volume, change, driver);
+        if scheduler.has_disk_faults() {
+            change = self.apply_write_faults(disk, volume, change, scheduler);
         }
         self.volume(disk, volume).add_change(change);
     }
@@ -114,7 +115,7 @@ impl<M: Machine> Cluster<M> {
         disk: NodeId,
         volume: u8,
         change: DiskChange<M::Record>,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) -> DiskChange<M::Record> {
         let DiskChange { by, cause, kind } = change;
         let mut access = DiskAccess::of(DiskOperation::Erase);
@@ -134,7 +135,7 @@ impl<M: Machine> Cluster<M> {
         if self.program_nodes.contains(disk) && access.path.is_none() {
             return DiskChange { by, cause, kind };
         }
-        let effect = driver.disk_fault_effect(self, disk, by.node, access);
+        let effect = scheduler.disk_fault_effect(self, disk, by.node, access);
         let kind = match (effect, kind) {
             (DiskFaultEffect::Fails { error, .. }, _) => ChangeKind::Failed(error),
             // A module's change of a name or a length can fail its next sync, but is never lost in silence.
@@ -180,10 +181,10 @@ impl<M: Machine> Cluster<M> {
         disk: NodeId,
         volume: u8,
         (sync_point, ticket): (SyncPoint, &M::Ticket),
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) -> (DiskOutcome<M::Record>, TraceMark) {
         let requester = self.processes[process_index].id;
-        let earlier_mark = driver.latest_mark();
+        let earlier_mark = scheduler.latest_mark();
         // If the process has restarted in the meantime, it does not receive the result of this sync. So the sync may
         // take only the errors of its own life's writes. The process may have read changes that are lost now, and must
         // learn that from a later sync.
@@ -195,20 +196,20 @@ impl<M: Machine> Cluster<M> {
             None => storage.take_write_error(requester, sync_point),
         };
         // The sync of a real program that has ended does not fail, because no later life would learn of the loss.
-        if driver.has_disk_faults()
+        if scheduler.has_disk_faults()
             && (!self.program_nodes.contains(disk)
                 || (notified.is_some() && self.processes[process_index].is_up))
             && let DiskFaultEffect::Fails { error: new_error, survivors } =
-                self.effect_on_sync(disk, requester.node, ticket, driver)
+                self.effect_on_sync(disk, requester.node, ticket, scheduler)
         {
-            self.fail_sync(notified, (disk, volume), sync_point, survivors, driver);
+            self.fail_sync(notified, (disk, volume), sync_point, survivors, scheduler);
             error = Some(new_error);
         } else {
             for _ in 0..covered_count {
-                self.make_next_durable(disk, volume, driver);
+                self.make_next_durable(disk, volume, scheduler);
             }
         }
-        let cause = Some(driver.latest_mark()).filter(|mark| *mark != earlier_mark);
+        let cause = Some(scheduler.latest_mark()).filter(|mark| *mark != earlier_mark);
         (error.map_or(DiskOutcome::Synced, DiskOutcome::Failed), cause.unwrap_or_default())
     }
 
@@ -218,11 +219,11 @@ impl<M: Machine> Cluster<M> {
         disk: NodeId,
         requester: NodeId,
         ticket: &M::Ticket,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) -> DiskFaultEffect {
         let path = self.synced_path(ticket);
         let access = DiskAccess { path: path.as_deref(), ..DiskAccess::of(DiskOperation::Sync) };
-        driver.disk_fault_effect(self, disk, requester, access)
+        scheduler.disk_fault_effect(self, disk, requester, access)
     }
 
     /// Drops the changes that a failed sync covers, except for the survivors.
@@ -238,37 +239,37 @@ impl<M: Machine> Cluster<M> {
         (disk, volume): (NodeId, u8),
         sync_point: SyncPoint,
         mut survivors: u64,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         while self.is_covered(disk, volume, sync_point) {
             let survives = survivors & 1 == 1;
             survivors = survivors.rotate_right(1);
             // If the change has already failed, this keeps its error for the next sync of its process.
             if survives || self.volume(disk, volume).is_next_failed() {
-                self.make_next_durable(disk, volume, driver);
+                self.make_next_durable(disk, volume, scheduler);
                 continue;
             }
             let Some(change) = self.volume(disk, volume).remove_next() else { break };
             if notified != Some(change.by) {
                 self.volume(disk, volume).add_pending_error(change.by, DiskError::Io);
             }
-            self.show_lost_change(disk, &change, driver);
+            self.show_lost_change(disk, &change, scheduler);
         }
         self.volume(disk, volume).record_failed_sync();
     }
 
-    /// Reports to the driver that an unsynced change is lost.
+    /// Reports to the scheduler that an unsynced change is lost.
     pub(super) fn show_lost_change(
         &self,
         node: NodeId,
         change: &DiskChange<M::Record>,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         if let Some(stored) = change.stored() {
             let at = stored.home;
             let by = change.by;
-            driver.set_cause(change.cause);
-            driver.see(self, &Event::Forgotten { node, at, by });
+            scheduler.set_cause(change.cause);
+            scheduler.see(self, &Event::Forgotten { node, at, by });
         }
     }
 
@@ -277,34 +278,35 @@ impl<M: Machine> Cluster<M> {
         volume.is_some_and(|volume| volume.next_covered(sync_point).is_some())
     }
 
-    /// Makes the oldest change durable, including the effects of faults, and reports this to the driver.
+    /// Makes the oldest change durable, including the effects of faults, and reports this to the scheduler.
     #[inline(always)]
     pub(super) fn make_next_durable(
         &mut self,
         node: NodeId,
         volume: u8,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let storage = &self.nodes[node.index()].volumes[usize::from(volume)];
         let Some(change @ &DiskChange { by, cause, .. }) = storage.unsynced.front() else { return };
         if let Some(StoredRecord { home, record }) = change.stored() {
-            driver.set_cause(cause);
-            driver.see_frequent(self, &Event::Durable { node, at: *home, by, record });
+            scheduler.set_cause(cause);
+            scheduler.see_frequent(self, &Event::Durable { node, at: *home, by, record });
         }
         match &change.kind {
             ChangeKind::Erase(slots) => {
                 let volume = Volume::Local(volume);
-                driver.see(self, &Event::Erased { node, volume, slots, by });
+                scheduler.see(self, &Event::Erased { node, volume, slots, by });
             }
             &ChangeKind::Misdirected { ref stored, target, fault } => {
                 let stored = stored.clone();
                 let at = stored.home;
                 let kind = (self.record_kind)(&stored.record);
-                driver.see(self, &Event::Damaged { node, at, harm: Harm::Lost, record: kind });
+                scheduler.see(self, &Event::Damaged { node, at, harm: Harm::Lost, record: kind });
                 if let Some(slot) = target {
                     let at = DiskPlace { volume: at.volume, slot };
                     let record = self.record_kind_at(node, volume, slot);
-                    driver.see(self, &Event::Damaged { node, at, harm: Harm::Overwritten, record });
+                    scheduler
+                        .see(self, &Event::Damaged { node, at, harm: Harm::Overwritten, record });
                 }
                 self.record_fault_effect(fault);
                 self.add_affected_record(fault, kind);
@@ -318,7 +320,7 @@ impl<M: Machine> Cluster<M> {
     pub(super) fn disk_image(
         &mut self,
         process_index: usize,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) -> DiskImage<M::Record> {
         let node = self.processes[process_index].id.node;
         let mut image = DiskImage::default();
@@ -335,11 +337,11 @@ impl<M: Machine> Cluster<M> {
         }
         self.processes[process_index].has_misread_disk = false;
         // A real program meets errors in its own calls of `read`. For a module, they would look like lasting damage.
-        if driver.has_disk_faults()
+        if scheduler.has_disk_faults()
             && !self.program_nodes.contains(node)
             && !self.holds_files(&image)
         {
-            self.apply_read_faults(process_index, &mut image, driver);
+            self.apply_read_faults(process_index, &mut image, scheduler);
         }
         image
     }
@@ -352,7 +354,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         image: &mut DiskImage<M::Record>,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let process = self.processes[process_index].id;
         for volume in 0..self.volume_count(process.node) {
@@ -365,7 +367,7 @@ impl<M: Machine> Cluster<M> {
                 let at = DiskPlace { volume: Volume::Local(volume), slot };
                 let record_kind = self.record_kind_at(process.node, volume, slot);
                 let read = DiskAccess { record_kind, ..DiskAccess::of(DiskOperation::Read) };
-                let effect = driver.disk_fault_effect(self, process.node, process.node, read);
+                let effect = scheduler.disk_fault_effect(self, process.node, process.node, read);
                 let (content, stale) = match effect {
                     // An empty slot is not read.
                     DiskFaultEffect::Fails { .. }
@@ -385,7 +387,7 @@ impl<M: Machine> Cluster<M> {
                 };
                 image.set(at, content);
                 self.processes[process_index].has_misread_disk = true;
-                driver.see(self, &Event::Misread { process, at, stale });
+                scheduler.see(self, &Event::Misread { process, at, stale });
             }
         }
     }
@@ -401,25 +403,29 @@ impl<M: Machine> Cluster<M> {
         requester: NodeId,
         key: u32,
         after: Span,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
-        if !driver.has_disk_faults() {
-            return driver.schedule_action(key, after);
+        if !scheduler.has_disk_faults() {
+            return scheduler.schedule_action(key, after);
         }
         let path = self.path_of_action(key);
-        let fault = match driver.disk_delay(self, disk, requester, path.as_deref()) {
-            DiskDelay::For(Span::ZERO) => return driver.schedule_action(key, after),
+        let fault = match scheduler.disk_delay(self, disk, requester, path.as_deref()) {
+            DiskDelay::For(Span::ZERO) => return scheduler.schedule_action(key, after),
             DiskDelay::WhileLasts(fault) => Some(fault),
             // The disk may be repaired before this delay is over.
             DiskDelay::For(extra) => {
-                self.schedule(PendingAction::EndDelay(key), after + extra, driver);
+                self.schedule(PendingAction::EndDelay(key), after + extra, scheduler);
                 None
             }
         };
         self.delayed_actions.push(DelayedAction { fault, disk, key });
     }
 
-    pub(crate) fn release_delayed(&mut self, selector: DelaySelector, driver: &mut impl Driver<M>) {
+    pub(crate) fn release_delayed(
+        &mut self,
+        selector: DelaySelector,
+        scheduler: &mut impl Scheduler<M>,
+    ) {
         let released = self.delayed_actions.extract_if(.., |delayed| match selector {
             DelaySelector::HangingDuring(fault) => delayed.fault == Some(fault),
             DelaySelector::AtDisks(disks) => disks.contains(delayed.disk),
@@ -427,7 +433,7 @@ impl<M: Machine> Cluster<M> {
             DelaySelector::SlowAction(key) => delayed.fault.is_none() && delayed.key == key,
         });
         for delayed in released {
-            driver.schedule_action(delayed.key, Span::ZERO);
+            scheduler.schedule_action(delayed.key, Span::ZERO);
         }
     }
 

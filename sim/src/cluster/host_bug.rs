@@ -7,7 +7,7 @@
 //! Deliberately absent: random numbers. The host's errors are not random, so a run with a planted bug differs from the
 //! correct run only in the bug's effects.
 
-use super::{Cluster, Delivery, Driver, TraceMark};
+use super::{Cluster, Delivery, Scheduler, TraceMark};
 use interregnum_core::{DiskOutcome, Fingerprint, Input, Machine, Span, Window};
 
 /// A planted bug of the host.
@@ -112,13 +112,13 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         ticket: &M::Ticket,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) -> u32 {
         let life = self.processes[process_index].life;
         self.record_deviation();
         let input = Input::Disk { ticket: ticket.clone(), outcome: DiskOutcome::Synced };
         let delivery = Delivery::for_life(life, input, TraceMark::default());
-        self.schedule_delivery(process_index, delivery, Span::ZERO, driver);
+        self.schedule_delivery(process_index, delivery, Span::ZERO, scheduler);
         NO_LIFE
     }
 

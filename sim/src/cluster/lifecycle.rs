@@ -8,7 +8,9 @@ use super::disk_content::{ChangeKind, StoredRecord};
 use super::library_assertions::LibraryAssertions;
 use super::process::{EffectHandling, PlannedInterruption};
 use super::step_host::StepHost;
-use super::{Cluster, Delivery, Driver, Miss, PendingAction, Process, QueuedInput, remove_first};
+use super::{
+    Cluster, Delivery, Miss, PendingAction, Process, QueuedInput, Scheduler, remove_first,
+};
 use crate::cluster::event::{CrashCause, Event};
 use crate::scenario::{SeamSide, SocketFault};
 use interregnum_core::{AddressChanges, Context, Input, Life, Machine, NodeId, ProcessId, Span};
@@ -16,17 +18,17 @@ use std::sync::Arc;
 
 impl<M: Machine> Cluster<M> {
     /// Makes the deployed records durable and starts every process that runs from the start.
-    pub(crate) fn start_cluster(&mut self, driver: &mut impl Driver<M>) {
-        self.store_deployed_records(driver);
+    pub(crate) fn start_cluster(&mut self, scheduler: &mut impl Scheduler<M>) {
+        self.store_deployed_records(scheduler);
         for process_index in 0..self.processes.len() {
             if self.processes[process_index].runs_from_start {
-                self.start(process_index, driver);
+                self.start(process_index, scheduler);
             }
         }
     }
 
     /// Makes the deployed records durable.
-    pub(crate) fn store_deployed_records(&mut self, driver: &mut impl Driver<M>) {
+    pub(crate) fn store_deployed_records(&mut self, scheduler: &mut impl Scheduler<M>) {
         for node in self.all_nodes().iter() {
             for volume in 0..self.volume_count(node) {
                 let node_index = node.index();
@@ -36,10 +38,11 @@ impl<M: Machine> Cluster<M> {
                     self.nodes[node_index].volumes[volume_index].next_covered(full_sync_point)
                 {
                     if let ChangeKind::Write(StoredRecord { home, record }) = &change.kind {
-                        driver.see(self, &Event::Written { process: change.by, at: *home, record });
+                        scheduler
+                            .see(self, &Event::Written { process: change.by, at: *home, record });
                     }
-                    self.volume(node, volume).unsynced[0].cause = driver.latest_mark();
-                    self.make_next_durable(node, volume, driver);
+                    self.volume(node, volume).unsynced[0].cause = scheduler.latest_mark();
+                    self.make_next_durable(node, volume, scheduler);
                 }
             }
         }
@@ -50,7 +53,7 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Starts a process that is down, unless a fault keeps it down.
-    pub(crate) fn start(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
+    pub(crate) fn start(&mut self, process_index: usize, scheduler: &mut impl Scheduler<M>) {
         let process = &mut self.processes[process_index];
         if process.is_up {
             return;
@@ -60,12 +63,12 @@ impl<M: Machine> Cluster<M> {
             return self.record_fault_effect(fault);
         }
         let node = process.id.node;
-        if driver.has_disk_faults() {
+        if scheduler.has_disk_faults() {
             // A slow disk delays the start.
             let key = self.pending_actions.insert(PendingAction::Boot(process_index));
-            return self.schedule_from_disk(node, node, key, Span::ZERO, driver);
+            return self.schedule_from_disk(node, node, key, Span::ZERO, scheduler);
         }
-        self.boot(process_index, driver);
+        self.boot(process_index, scheduler);
     }
 
     /// Starts a process whose disk is ready, unless it is already running or a fault keeps it down.
@@ -73,7 +76,7 @@ impl<M: Machine> Cluster<M> {
     /// The machine sees the disk as it is now, including earlier writes without a sync, which survive in the operating
     /// system's cache. Its first step can already be interrupted by a fault. The machine is then stored only if the
     /// process is still up.
-    pub(super) fn boot(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
+    pub(super) fn boot(&mut self, process_index: usize, scheduler: &mut impl Scheduler<M>) {
         let process = &mut self.processes[process_index];
         if process.is_up || !process.should_run || !process.faults_keeping_down.is_empty() {
             return;
@@ -83,50 +86,55 @@ impl<M: Machine> Cluster<M> {
         let life = process.life;
         self.power_up(id.node);
         if self.operating_system.is_some() {
-            self.choose_address(id.node, driver);
+            self.choose_address(id.node, scheduler);
         }
-        self.apply_planned_configs(process_index, driver.now());
-        driver.see(self, &Event::Booted { process: id, incarnation: life });
+        self.apply_planned_configs(process_index, scheduler.now());
+        scheduler.see(self, &Event::Booted { process: id, incarnation: life });
         for volume in 0..self.volume_count(id.node) {
             self.volume(id.node, volume).clear_errors(id);
         }
-        let image = self.disk_image(process_index, driver);
+        let image = self.disk_image(process_index, scheduler);
         let process = &mut self.processes[process_index];
         process.is_up = true;
         let config = Arc::clone(&process.config);
-        self.interrupt_at_start(process_index, SeamSide::Before, driver);
+        self.interrupt_at_start(process_index, SeamSide::Before, scheduler);
         self.begin_step(process_index);
         let assertions = LibraryAssertions::begin(self.planted_bug);
-        let mut host = StepHost { cluster: self, process: id, process_index, driver };
+        let mut host = StepHost { cluster: self, process: id, process_index, scheduler };
         let machine = M::boot(&config, &image, &mut Context::new(id, &mut host));
         assertions.pass_to(&mut host);
         let process = &mut self.processes[process_index];
         if process.is_up {
             process.machine = Some(Box::new(machine));
             self.note_start(process_index);
-            driver.after_step(self, id);
+            scheduler.after_step(self, id);
         } else {
-            self.show_crashed_step(process_index, Box::new(machine), driver);
+            self.show_crashed_step(process_index, Box::new(machine), scheduler);
         }
-        self.end_step(process_index, driver);
-        self.interrupt_at_start(process_index, SeamSide::After, driver);
+        self.end_step(process_index, scheduler);
+        self.interrupt_at_start(process_index, SeamSide::After, scheduler);
     }
 
     /// Gives a node that starts another address, if a fault says so and the node has one left.
-    fn choose_address(&mut self, node: NodeId, driver: &mut impl Driver<M>) {
+    fn choose_address(&mut self, node: NodeId, scheduler: &mut impl Scheduler<M>) {
         if self.network.address_changes.of(node) == AddressChanges::MAX {
             return;
         }
-        if let Some(fault) = driver.fault_of_class(SocketFault::NewAddress.class(), [node, node]) {
+        if let Some(fault) = scheduler.fault_of_class(SocketFault::NewAddress.class(), [node, node])
+        {
             self.network.address_changes.add(node);
             self.record_fault_effect(fault);
         }
     }
 
     /// Starts the process if it should run, unless it is running or a fault keeps it down.
-    pub(super) fn start_if_needed(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
+    pub(super) fn start_if_needed(
+        &mut self,
+        process_index: usize,
+        scheduler: &mut impl Scheduler<M>,
+    ) {
         if self.processes[process_index].should_run {
-            self.start(process_index, driver);
+            self.start(process_index, scheduler);
         }
     }
 
@@ -144,7 +152,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         why: CrashCause,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         if why == CrashCause::Power {
             self.unpowered.insert(self.processes[process_index].id.node);
@@ -152,10 +160,10 @@ impl<M: Machine> Cluster<M> {
         if !self.processes[process_index].is_up {
             return;
         }
-        self.stop_process(process_index, driver);
-        driver.see(self, &Event::Crashed { process: self.processes[process_index].id, why });
+        self.stop_process(process_index, scheduler);
+        scheduler.see(self, &Event::Crashed { process: self.processes[process_index].id, why });
         if why != CrashCause::Power {
-            self.notify_others(process_index, driver);
+            self.notify_others(process_index, scheduler);
         }
     }
 
@@ -163,14 +171,14 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         reason: &'static str,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
-        self.stop_process(process_index, driver);
-        driver.see(self, &Event::Halted { process: self.processes[process_index].id, reason });
-        self.notify_others(process_index, driver);
+        self.stop_process(process_index, scheduler);
+        scheduler.see(self, &Event::Halted { process: self.processes[process_index].id, reason });
+        self.notify_others(process_index, scheduler);
     }
 
-    fn stop_process(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
+    fn stop_process(&mut self, process_index: usize, scheduler: &mut impl Scheduler<M>) {
         // The end of a process also ends its pause. But while the node's computer is suspended, no process starts.
         let suspending: Vec<_> =
             self.suspending_faults(self.processes[process_index].id.node).collect();
@@ -191,17 +199,17 @@ impl<M: Machine> Cluster<M> {
         let timer_count = process.timers.len();
         process.timers.clear();
         for timer in 0..timer_count {
-            driver.cancel_timer(process_index, timer);
+            scheduler.cancel_timer(process_index, timer);
         }
-        self.break_connections_of(process_index, driver);
+        self.break_connections_of(process_index, scheduler);
     }
 
-    fn notify_others(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
+    fn notify_others(&mut self, process_index: usize, scheduler: &mut impl Scheduler<M>) {
         let node = self.processes[process_index].id.node;
         for sibling in self.processes_of(node).filter(|sibling| *sibling != process_index) {
-            self.notify_exit(process_index, sibling, driver);
+            self.notify_exit(process_index, sibling, scheduler);
         }
-        self.announce_exit(process_index, driver);
+        self.announce_exit(process_index, scheduler);
     }
 
     /// Notifies a process that another one of its node has ended. The notification arrives after all notices of the
@@ -210,19 +218,19 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         ended_index: usize,
         receiver_index: usize,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let Process { id, life, last_notice_arrival, .. } = self.processes[ended_index];
         let delivery = Delivery::new(Input::Exited { part: id.part, life: Life(life) });
-        let delay = last_notice_arrival.since(driver.now());
-        self.schedule_delivery(receiver_index, delivery, delay, driver);
+        let delay = last_notice_arrival.since(scheduler.now());
+        self.schedule_delivery(receiver_index, delivery, delay, scheduler);
     }
 
     /// Starts a process because another process of its node asked for it.
-    pub(super) fn spawn(&mut self, id: ProcessId, driver: &mut impl Driver<M>) {
+    pub(super) fn spawn(&mut self, id: ProcessId, scheduler: &mut impl Scheduler<M>) {
         if let Some(process_index) = self.process_index(id) {
             self.processes[process_index].should_run = true;
-            self.schedule(PendingAction::Spawn(process_index), Span::ZERO, driver);
+            self.schedule(PendingAction::Spawn(process_index), Span::ZERO, scheduler);
         }
     }
 
@@ -231,14 +239,14 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         killer_index: usize,
         victim: ProcessId,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let Some(victim_index) = self.process_index(victim) else { return };
         self.processes[victim_index].should_run = false;
         if self.processes[victim_index].is_up {
-            self.crash(victim_index, CrashCause::Killed, driver);
+            self.crash(victim_index, CrashCause::Killed, scheduler);
         } else {
-            self.notify_exit(victim_index, killer_index, driver);
+            self.notify_exit(victim_index, killer_index, scheduler);
         }
     }
 
@@ -248,10 +256,10 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         fault: u32,
         why: CrashCause,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) -> bool {
         let was_up = self.processes[process_index].is_up;
-        self.crash(process_index, why, driver);
+        self.crash(process_index, why, scheduler);
         self.processes[process_index].faults_keeping_down.insert(fault);
         was_up
     }
@@ -261,10 +269,10 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         fault: u32,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         if self.processes[process_index].faults_keeping_down.remove(&fault) {
-            self.start_if_needed(process_index, driver);
+            self.start_if_needed(process_index, scheduler);
         }
     }
 
@@ -289,11 +297,16 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Pauses a process between two effects, on behalf of `fault`.
-    pub(crate) fn pause(&mut self, process_index: usize, fault: u32, driver: &mut impl Driver<M>) {
+    pub(crate) fn pause(
+        &mut self,
+        process_index: usize,
+        fault: u32,
+        scheduler: &mut impl Scheduler<M>,
+    ) {
         let process = &mut self.processes[process_index];
         process.faults_keeping_paused.push_back(fault);
         if process.faults_keeping_paused.len() == 1 {
-            driver.see(self, &Event::Paused { process: self.processes[process_index].id });
+            scheduler.see(self, &Event::Paused { process: self.processes[process_index].id });
         }
     }
 
@@ -301,21 +314,26 @@ impl<M: Machine> Cluster<M> {
     ///
     /// The process first completes the interrupted step, and then receives the inputs that have arrived since, in
     /// order. Any of these effects and inputs can pause or stop it again. The rest then waits for the next resume.
-    pub(crate) fn resume(&mut self, process_index: usize, fault: u32, driver: &mut impl Driver<M>) {
+    pub(crate) fn resume(
+        &mut self,
+        process_index: usize,
+        fault: u32,
+        scheduler: &mut impl Scheduler<M>,
+    ) {
         let process = &mut self.processes[process_index];
         let was_paused = process.is_paused();
         remove_first(&mut process.faults_keeping_paused, |other| *other == fault);
         if !was_paused || process.is_paused() {
             return;
         }
-        driver.see(self, &Event::Resumed { process: self.processes[process_index].id });
-        self.resume_step(process_index, driver);
+        scheduler.see(self, &Event::Resumed { process: self.processes[process_index].id });
+        self.resume_step(process_index, scheduler);
         while !self.processes[process_index].is_paused() {
             match self.processes[process_index].backlog.pop_front() {
                 Some(QueuedInput::Delivery(delivery)) => {
-                    self.deliver(process_index, delivery, driver)
+                    self.deliver(process_index, delivery, scheduler)
                 }
-                Some(QueuedInput::Timer(timer)) => self.fire(process_index, timer, driver),
+                Some(QueuedInput::Timer(timer)) => self.fire(process_index, timer, scheduler),
                 None => break,
             }
         }
@@ -340,16 +358,16 @@ impl<M: Machine> Cluster<M> {
     pub(crate) fn restart_after_repair(
         &mut self,
         process_index: usize,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let Process { id, has_misread_disk, runs_from_start, .. } = self.processes[process_index];
         let volumes = &self.nodes[id.node.index()].volumes;
         let has_error = volumes.iter().any(|volume| volume.has_pending_error(id));
         let would_halt = has_misread_disk || has_error || self.awaits_failing_sync(process_index);
         if runs_from_start && would_halt {
-            self.crash(process_index, CrashCause::Crash, driver);
+            self.crash(process_index, CrashCause::Crash, scheduler);
         }
-        self.start_if_needed(process_index, driver);
+        self.start_if_needed(process_index, scheduler);
     }
 
     fn awaits_failing_sync(&self, process_index: usize) -> bool {
@@ -364,17 +382,17 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Ends the effects of all faults on the process, and starts it if it is down.
-    pub(crate) fn heal(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
+    pub(crate) fn heal(&mut self, process_index: usize, scheduler: &mut impl Scheduler<M>) {
         self.processes[process_index].planned_interruptions.clear();
         self.processes[process_index].faults_keeping_down.clear();
         while let Some(&fault) = self.processes[process_index].faults_keeping_paused.front() {
-            self.resume(process_index, fault, driver);
+            self.resume(process_index, fault, scheduler);
         }
         // A correct server may take longer to stop than the calm phase allows for service.
         if self.processes[process_index].is_asked_to_stop {
-            self.crash(process_index, CrashCause::Crash, driver);
+            self.crash(process_index, CrashCause::Crash, scheduler);
         }
-        self.restart_after_repair(process_index, driver);
+        self.restart_after_repair(process_index, scheduler);
     }
 
     /// Takes a shared disk off the network on behalf of `fault`.
@@ -404,15 +422,15 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         node: NodeId,
         after: Option<Span>,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         self.disable_watchdog(node);
         let state = &mut self.nodes[node.index()];
         if let Some(after) = after {
             let generation = state.watchdog_generation;
             let after = state.clocks.clock.true_span(after);
-            state.watchdog_due = Some(driver.now().after(after));
-            driver.schedule_watchdog(node, generation, after);
+            state.watchdog_due = Some(scheduler.now().after(after));
+            scheduler.schedule_watchdog(node, generation, after);
         }
     }
 
@@ -422,7 +440,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         node: NodeId,
         generation: u16,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         if self.nodes[node.index()].watchdog_generation != generation {
             return;
@@ -430,10 +448,10 @@ impl<M: Machine> Cluster<M> {
         self.disable_watchdog(node);
         self.forget_spawned_processes(node);
         for process_index in self.processes_of(node) {
-            self.crash(process_index, CrashCause::Watchdog, driver);
+            self.crash(process_index, CrashCause::Watchdog, scheduler);
         }
         for process_index in self.processes_of(node) {
-            self.start_if_needed(process_index, driver);
+            self.start_if_needed(process_index, scheduler);
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Nodes that need time for each message and call. Messages wait while their node is busy, so load makes it slow.
 
-use super::{BACKLOG_LIMIT, Cluster, Delivery, Driver};
+use super::{BACKLOG_LIMIT, Cluster, Delivery, Scheduler};
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::DropCause;
 use interregnum_core::{Machine, NodeId, Span};
@@ -50,10 +50,10 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         mut delivery: Delivery<M>,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) -> Option<Delivery<M>> {
         let node = self.processes[process_index].id.node;
-        let now = driver.now();
+        let now = scheduler.now();
         let mut loaded = self.loaded_nodes.iter_mut();
         let loaded = loaded.find(|loaded| loaded.node == node && loaded.until > now);
         let Some(loaded) = loaded else { return Some(delivery) };
@@ -65,7 +65,7 @@ impl<M: Machine> Cluster<M> {
             return Some(delivery);
         }
         if loaded.waiting_count == BACKLOG_LIMIT {
-            self.drop_delivery(process_index, &delivery, DropCause::Backlog, driver);
+            self.drop_delivery(process_index, &delivery, DropCause::Backlog, scheduler);
             return None;
         }
         loaded.waiting_count += 1;
@@ -74,7 +74,7 @@ impl<M: Machine> Cluster<M> {
         let wait = loaded.free_at.since(now);
         self.record_fault_effect(fault);
         delivery.has_waited = true;
-        self.schedule_delivery(process_index, delivery, wait, driver);
+        self.schedule_delivery(process_index, delivery, wait, scheduler);
         None
     }
 }

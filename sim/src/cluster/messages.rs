@@ -1,6 +1,6 @@
 //! Messages, from sending to arrival.
 
-use super::{Cluster, Delivery, Driver, Endpoint, Payload, SendOutcome, to_u32};
+use super::{Cluster, Delivery, Endpoint, Payload, Scheduler, SendOutcome, to_u32};
 use crate::cluster::event::{DropCause, Event, MessageId};
 use interregnum_core::{Input, Machine, ProcessId, Span};
 
@@ -33,14 +33,14 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         to: ProcessId,
         message: &M::Message,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) -> Option<(Envelope, Span)> {
         self.sent_message_count += 1;
         let id = self.latest_message();
         let from = self.processes[process_index].id;
-        driver.see_frequent(self, &Event::Sent { id, from, to, message });
+        scheduler.see_frequent(self, &Event::Sent { id, from, to, message });
         if !self.old_replies.is_empty()
-            && self.match_old_replies(process_index, to, message, driver)
+            && self.match_old_replies(process_index, to, message, scheduler)
         {
             return None;
         }
@@ -50,20 +50,20 @@ impl<M: Machine> Cluster<M> {
             Some(receiver_index) => {
                 let from_end = Endpoint { number: to_u32(process_index), node: Some(from.node) };
                 let to_end = Endpoint { number: receiver_index, node: Some(to.node) };
-                match driver.decide_delivery(self, from_end, to_end, Payload::Message(message)) {
+                match scheduler.decide_delivery(self, from_end, to_end, Payload::Message(message)) {
                     SendOutcome::Lost(why) => why,
                     SendOutcome::Arrives { after, duplicate_after } => {
                         let envelope = Envelope { id, from, receiver_index };
                         if let Some(after) = duplicate_after {
-                            self.put_in_flight((envelope, after), message.clone(), driver);
+                            self.put_in_flight((envelope, after), message.clone(), scheduler);
                         }
                         return Some((envelope, after));
                     }
                 }
             }
         };
-        driver.see(self, &Event::Dropped { id, from, to, message, why });
-        self.break_connection([process_index, self.process_index(to)?], id, driver);
+        scheduler.see(self, &Event::Dropped { id, from, to, message, why });
+        self.break_connection([process_index, self.process_index(to)?], id, scheduler);
         None
     }
 
@@ -73,10 +73,10 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         to: ProcessId,
         message: M::Message,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
-        if let Some(sent) = self.send(process_index, to, &message, driver) {
-            self.put_in_flight(sent, message, driver);
+        if let Some(sent) = self.send(process_index, to, &message, scheduler) {
+            self.put_in_flight(sent, message, scheduler);
         }
     }
 
@@ -90,9 +90,10 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         (envelope, after): (Envelope, Span),
         message: M::Message,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
-        driver.schedule_message(self.messages.insert(MessageInFlight { envelope, message }), after);
+        scheduler
+            .schedule_message(self.messages.insert(MessageInFlight { envelope, message }), after);
     }
 
     pub(crate) fn take_message(&mut self, key: u32) -> MessageInFlight<M> {
@@ -101,29 +102,29 @@ impl<M: Machine> Cluster<M> {
 
     /// Delivers the message with this key. The fast path saves 5 % of the instructions of steady `paxos`.
     #[inline(always)]
-    pub(crate) fn receive(&mut self, key: u32, driver: &mut impl Driver<M>) {
+    pub(crate) fn receive(&mut self, key: u32, scheduler: &mut impl Scheduler<M>) {
         let Some(MessageInFlight { envelope, message }) = self.messages.get(key) else { return };
         let Envelope { id, from, receiver_index } = *envelope;
         let receiver = &self.processes[receiver_index as usize];
         if !self.can_receive(receiver) || self.network.is_cut(from.node, receiver.id.node) {
             std::hint::cold_path();
             let message = self.take_message(key);
-            return self.deliver_message(message, driver);
+            return self.deliver_message(message, scheduler);
         }
-        driver.see_frequent(self, &Event::Delivered { id, from, to: receiver.id, message });
+        scheduler.see_frequent(self, &Event::Delivered { id, from, to: receiver.id, message });
         let MessageInFlight { message, .. } = self.messages.take(key);
-        self.step(receiver_index as usize, Input::Message { from, message }, driver);
+        self.step(receiver_index as usize, Input::Message { from, message }, scheduler);
     }
 
     /// Delivers a message that was taken out of the network.
     pub(crate) fn deliver_message(
         &mut self,
         message: MessageInFlight<M>,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let Envelope { id, from, receiver_index } = message.envelope;
         let delivery =
             Delivery { id, ..Delivery::new(Input::Message { from, message: message.message }) };
-        self.deliver_or_queue(receiver_index as usize, delivery, driver);
+        self.deliver_or_queue(receiver_index as usize, delivery, scheduler);
     }
 }

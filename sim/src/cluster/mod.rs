@@ -1,6 +1,6 @@
 //! The simulated cluster: nodes, processes, links, volumes and clocks, and the effect of each event on them.
 //!
-//! Only this module implements delivery, crashes, torn writes and repairs. A `Driver` decides when something
+//! Only this module implements delivery, crashes, torn writes and repairs. A `Scheduler` decides when something
 //! happens and whether a message is lost, and supplies the random numbers for damage to disks.
 //!
 //! A **node** is a computer with a disk and clocks. It runs one or more **processes**, which are its parts. A shared
@@ -8,8 +8,8 @@
 //! (`process_index`), because it is faster than its `ProcessId`. Faults are identified by their index in the plan of
 //! the run.
 //!
-//! A message travels as follows: a machine emits an effect (`step`), the cluster asks the driver for the delay and
-//! stores the message under a **key** (`messages`), and the driver returns the key when the message is due. All other
+//! A message travels as follows: a machine emits an effect (`step`), the cluster asks the scheduler for the delay and
+//! stores the message under a **key** (`messages`), and the scheduler returns the key when the message is due. All other
 //! things on their way are `PendingAction` values (`arrivals`).
 //!
 //! The functions on the way of a message, a write and a sync are always inlined. This saves 4 % of the instructions of
@@ -23,7 +23,6 @@ mod damage;
 mod deployment;
 mod disk_content;
 mod disks;
-mod driver;
 pub mod event;
 mod host_bug;
 mod library_assertions;
@@ -44,6 +43,7 @@ mod readiness;
 mod real_programs;
 mod recordings;
 pub mod rng;
+mod scheduler;
 mod seams;
 mod shared_disks;
 mod slab;
@@ -54,11 +54,11 @@ pub(crate) mod storage;
 
 use crate::cluster::clock::Clock;
 use crate::cluster::event::{Client, Event, MessageId};
-pub use driver::CrashedStep;
 use interregnum_core::{CallId, Input, Machine, NodeId, NodeSet, ProcessId, Span, Volume};
 use litemap::LiteMap;
 use node::Node;
 use process::{KnownTimer, QueuedInput};
+pub use scheduler::CrashedStep;
 use slab::Slab;
 use std::collections::VecDeque;
 use std::panic::AssertUnwindSafe;
@@ -74,10 +74,6 @@ pub(crate) use deployment::PlannedConfig;
 pub use deployment::{Deployed, Deployment};
 pub(crate) use disk_content::{PowerLossOdds, PowerLossOutcome, SlotDefect};
 pub(crate) use disks::DelaySelector;
-pub(crate) use driver::{
-    DiskAccess, DiskDelay, DiskFaultEffect, DiskOperation, Driver, Endpoint, Payload,
-    ReachedAssertion, SendOutcome, TraceMark,
-};
 /// The released path of [`event`].
 pub use event as seen;
 pub use host_bug::HostBug;
@@ -95,10 +91,14 @@ pub use program_files::ProgramOutputs;
 pub use readiness::Readiness;
 pub use real_programs::{NodeCommand, RealPrograms};
 pub(crate) use recordings::RecordedAction;
+pub(crate) use scheduler::{
+    DiskAccess, DiskDelay, DiskFaultEffect, DiskOperation, Endpoint, Payload, ReachedAssertion,
+    Scheduler, SendOutcome, TraceMark,
+};
 pub(crate) use seams::{ANY_WRITE, ReachedSeam, SeamWatch};
 pub(crate) use step::{call_id, client_of};
 
-/// An action that has been scheduled and has not happened yet. Messages are stored separately. The driver identifies an
+/// An action that has been scheduled and has not happened yet. Messages are stored separately. The scheduler identifies an
 /// action by its key.
 #[derive(Debug)]
 pub(crate) enum PendingAction<M: Machine> {
@@ -418,15 +418,15 @@ impl<M: Machine> Cluster<M> {
         id: CallId,
         to: ProcessId,
         call: M::Call,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let delivery = self.process_index(to).map(|process_index| {
             let from = self.client_endpoint(client);
             let to = self.endpoint(process_index);
-            (process_index, driver.decide_delivery(self, from, to, Payload::Call))
+            (process_index, scheduler.decide_delivery(self, from, to, Payload::Call))
         });
         self.is_call_lost = matches!(delivery, Some((_, SendOutcome::Lost(_))));
-        driver.see_frequent(self, &Event::Asked { client, id, to, call: &call });
+        scheduler.see_frequent(self, &Event::Asked { client, id, to, call: &call });
         self.is_call_lost = false;
         // A call is never delivered twice, because the client's connection prevents it.
         if let Some((process_index, SendOutcome::Arrives { after, .. })) = delivery {
@@ -434,7 +434,7 @@ impl<M: Machine> Cluster<M> {
                 process_index,
                 Delivery::new(Input::Call { id, call }),
                 after,
-                driver,
+                scheduler,
             );
         }
     }
@@ -444,11 +444,11 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         node: NodeId,
         (nth, call): (u32, M::Call),
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         if let Some(process_index) = self.process_index(ProcessId::main(node)) {
             let input = Input::Call { id: call_id(Client::OPERATOR, nth), call };
-            self.schedule_delivery(process_index, Delivery::new(input), Span::ZERO, driver);
+            self.schedule_delivery(process_index, Delivery::new(input), Span::ZERO, scheduler);
         }
     }
 }

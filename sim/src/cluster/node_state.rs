@@ -11,7 +11,7 @@
 use super::disk_content::{ChangeKind, DiskChange, DurableContent, SlotDefect, StoredRecord};
 use super::host_bug::NO_LIFE;
 use super::storage::{Storage, SyncPoint};
-use super::{Cluster, Delivery, Driver, KnownTimer, LocalSync, PendingAction, TraceMark};
+use super::{Cluster, Delivery, KnownTimer, LocalSync, PendingAction, Scheduler, TraceMark};
 use crate::cluster::clock::TrueTime;
 use interregnum_core::{
     CallId, Deadline, DiskOutcome, Effect, Explorable, Fingerprint, FingerprintHasher, Input,
@@ -239,16 +239,16 @@ impl<M: Explorable> Cluster<M> {
         &mut self,
         process_index: usize,
         (id, call): (CallId, M::Call),
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
-        self.deliver_or_queue(process_index, Delivery::new(Input::Call { id, call }), driver);
+        self.deliver_or_queue(process_index, Delivery::new(Input::Call { id, call }), scheduler);
     }
 
     pub(crate) fn complete(
         &mut self,
         process_index: usize,
         request: DiskRequest<M>,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let receiving_life =
             |has_receiver| if has_receiver { self.processes[process_index].life } else { NO_LIFE };
@@ -260,13 +260,13 @@ impl<M: Explorable> Cluster<M> {
                     self.volume(node, volume).failed_sync_count.wrapping_sub(u32::from(will_fail));
                 let sync_point = SyncPoint { change_count: covered_count, failed_sync_count };
                 let sync = LocalSync { process_index, life, volume, sync_point, ticket };
-                self.complete_sync(sync, driver);
+                self.complete_sync(sync, scheduler);
             }
             DiskRequest::Read { ticket, outcome, has_receiver } => {
                 let life = receiving_life(has_receiver);
                 let input = Input::Disk { ticket, outcome };
                 let delivery = Delivery::for_life(life, input, TraceMark::default());
-                self.deliver_or_queue(process_index, delivery, driver);
+                self.deliver_or_queue(process_index, delivery, scheduler);
             }
         }
     }

@@ -7,7 +7,7 @@
 use super::clock::TrueTime;
 use super::messages::Envelope;
 use super::rng::SeededRng;
-use super::{Cluster, Driver, MessageInFlight, to_u32};
+use super::{Cluster, MessageInFlight, Scheduler, to_u32};
 use crate::scenario::Ratio;
 use interregnum_core::{Fingerprint, Machine, NodeSet, ProcessId, Span};
 use std::collections::{BTreeMap, VecDeque};
@@ -135,11 +135,15 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Ends one such fault, or all.
-    pub(crate) fn end_old_replies(&mut self, fault: Option<u32>, driver: &mut impl Driver<M>) {
+    pub(crate) fn end_old_replies(
+        &mut self,
+        fault: Option<u32>,
+        scheduler: &mut impl Scheduler<M>,
+    ) {
         let is_over = |it: &mut OldReplies<M>| fault.is_none_or(|fault| fault == it.options.fault);
         let ended = self.old_replies.extract_if(.., is_over).filter(|it| it.options.withholds);
         for reply in ended.flat_map(|it| it.kept).flatten() {
-            driver.schedule_message(self.messages.insert(reply), Span::ZERO);
+            scheduler.schedule_message(self.messages.insert(reply), Span::ZERO);
         }
     }
 
@@ -150,7 +154,7 @@ impl<M: Machine> Cluster<M> {
         sender_index: usize,
         to: ProcessId,
         message: &M::Message,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) -> bool {
         let from = self.processes[sender_index].id;
         let life = self.processes[sender_index].life;
@@ -166,8 +170,12 @@ impl<M: Machine> Cluster<M> {
                 continue;
             }
             if receivers.contains(from.node) && senders.contains(to.node) {
-                let due =
-                    links.entry((from, to)).or_default().ask(&points, life, driver.now(), silence);
+                let due = links.entry((from, to)).or_default().ask(
+                    &points,
+                    life,
+                    scheduler.now(),
+                    silence,
+                );
                 for index in due {
                     if !options.rng.chance(ratio) {
                         continue;
@@ -176,7 +184,7 @@ impl<M: Machine> Cluster<M> {
                     let Some(reply) = reply else { continue };
                     *delivery_count += 1;
                     self.record_fault_effect(fault);
-                    driver.schedule_message(self.messages.insert(reply), Span::micros(1));
+                    scheduler.schedule_message(self.messages.insert(reply), Span::micros(1));
                 }
             }
             let is_on_its_way = !is_withheld && !self.network.is_cut(from.node, to.node);

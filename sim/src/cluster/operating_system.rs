@@ -1,6 +1,6 @@
 //! What the computer does for a machine that stands for a whole program with its sockets.
 
-use super::{Cluster, Driver, PendingAction, TraceMark};
+use super::{Cluster, PendingAction, Scheduler, TraceMark};
 use crate::scenario::SocketFault;
 use interregnum_core::{Effect, Life, LocalTime, Machine, NodeId, ProcessId, Span};
 use std::fmt::Debug;
@@ -81,15 +81,15 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
-    pub(super) fn announce_exit(&mut self, ended: usize, driver: &mut impl Driver<M>) {
+    pub(super) fn announce_exit(&mut self, ended: usize, scheduler: &mut impl Scheduler<M>) {
         let Some(system) = &self.operating_system else { return };
         if system.kernels().is_some() {
             // The machine may still be in the middle of its last step.
-            return self.schedule_kernel(ended, Span::ZERO, driver);
+            return self.schedule_kernel(ended, Span::ZERO, scheduler);
         }
         let notice = system.exit_notice(Life(self.processes[ended].life));
         for peer in (0..self.processes.len()).filter(|peer| *peer != ended) {
-            self.send_slowly(ended, self.processes[peer].id, notice.clone(), driver);
+            self.send_slowly(ended, self.processes[peer].id, notice.clone(), scheduler);
         }
     }
 
@@ -99,7 +99,7 @@ impl<M: Machine> Cluster<M> {
         stopped: usize,
         from: ProcessId,
         message: &M::Message,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let Some(system) = &self.operating_system else { return };
         let process = &self.processes[stopped];
@@ -107,20 +107,20 @@ impl<M: Machine> Cluster<M> {
             return;
         }
         if system.kernels().is_some() && process.life > 0 {
-            self.step_kernel(stopped, from.node, message, driver.latest_mark(), driver);
+            self.step_kernel(stopped, from.node, message, scheduler.latest_mark(), scheduler);
         } else if let Some(refusal) = system.refusal(message) {
-            self.send_slowly(stopped, from, refusal, driver);
+            self.send_slowly(stopped, from, refusal, scheduler);
         }
     }
 
     #[cold]
-    pub(super) fn wake_kernel(&mut self, step: KernelStep, driver: &mut impl Driver<M>) {
+    pub(super) fn wake_kernel(&mut self, step: KernelStep, scheduler: &mut impl Scheduler<M>) {
         let Some(system) = &self.operating_system else { return };
         let process = &self.processes[step.process_index];
         let node = process.id.node;
         if process.life == step.life && !self.unpowered.contains(node) {
             let notice = system.exit_notice(Life(step.life));
-            self.step_kernel(step.process_index, node, &notice, step.cause, driver);
+            self.step_kernel(step.process_index, node, &notice, step.cause, scheduler);
         }
     }
 
@@ -141,26 +141,31 @@ impl<M: Machine> Cluster<M> {
         from: NodeId,
         message: &M::Message,
         cause: TraceMark,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let Some(kernels) = self.kernels() else { return };
         let node = self.processes[process_index].id.node;
-        let now = self.clock(node).monotonic(driver.now());
+        let now = self.clock(node).monotonic(scheduler.now());
         let mut outbox = Vec::new();
         let next = kernels.step(node, now, from, message, &mut outbox);
         for (to, message) in outbox {
-            driver.set_cause(cause);
-            self.send_slowly(process_index, ProcessId::main(to), message, driver);
+            scheduler.set_cause(cause);
+            self.send_slowly(process_index, ProcessId::main(to), message, scheduler);
         }
         if let Some(next) = next {
             let after = self.clock(node).true_span(next.since(now).max(Span::micros(1)));
-            self.schedule_kernel(process_index, after, driver);
+            self.schedule_kernel(process_index, after, scheduler);
         }
     }
 
-    fn schedule_kernel(&mut self, process_index: usize, after: Span, driver: &mut impl Driver<M>) {
+    fn schedule_kernel(
+        &mut self,
+        process_index: usize,
+        after: Span,
+        scheduler: &mut impl Scheduler<M>,
+    ) {
         let life = self.processes[process_index].life;
-        let step = KernelStep { process_index, life, cause: driver.latest_mark() };
-        self.schedule(PendingAction::Kernel(step), after, driver);
+        let step = KernelStep { process_index, life, cause: scheduler.latest_mark() };
+        self.schedule(PendingAction::Kernel(step), after, scheduler);
     }
 }

@@ -3,7 +3,7 @@
 
 use super::disk_content::DurableContent;
 use super::storage::SyncPoint;
-use super::{Cluster, DiskAccess, DiskFaultEffect, DiskOperation, Driver, PendingAction};
+use super::{Cluster, DiskAccess, DiskFaultEffect, DiskOperation, PendingAction, Scheduler};
 use crate::scenario::{PathPattern, SeamTrigger};
 use interregnum_core::{
     DiskError, DiskImage, DiskPlace, DiskSlot, Effect, FileOperation, Machine, NodeId, Volume,
@@ -118,11 +118,11 @@ impl<M: Machine> Cluster<M> {
         node: NodeId,
         operation: FileOperation,
         path: &str,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) -> Option<DiskError> {
         let access =
             DiskAccess { path: Some(path), ..DiskAccess::of(DiskOperation::Call(operation)) };
-        match driver.disk_fault_effect(self, node, node, access) {
+        match scheduler.disk_fault_effect(self, node, node, access) {
             DiskFaultEffect::Fails { error, .. } => Some(error),
             _ => None,
         }
@@ -133,7 +133,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         node: NodeId,
         writes: Vec<(DiskPlace, M::Record)>,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         if writes.is_empty() {
             return;
@@ -145,7 +145,7 @@ impl<M: Machine> Cluster<M> {
         let process_index = self.processes_of(node).start;
         for (place, record) in writes {
             if serial_of(&record) > newest {
-                self.write(process_index, place, record, driver);
+                self.write(process_index, place, record, scheduler);
             }
         }
     }

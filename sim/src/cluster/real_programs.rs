@@ -1,6 +1,6 @@
 //! Nodes whose machines stand for real processes. They need time to start, have files, and can be asked to stop.
 
-use super::{Cluster, Delivery, Driver, ProcessorTime, ProgramOutputs, TraceMark};
+use super::{Cluster, Delivery, ProcessorTime, ProgramOutputs, Scheduler, TraceMark};
 use interregnum_core::{DiskImage, DiskPlace, Input, Machine, NodeId, NodeSet, Span};
 use interregnum_files::Loss;
 use std::fmt::Debug;
@@ -87,12 +87,12 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         fault: u32,
         message: M::Message,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let process = &self.processes[process_index];
         let input = Input::Message { from: process.id, message };
         let delivery = Delivery::for_life(process.life, input, TraceMark(None));
-        self.schedule_delivery(process_index, delivery, Span::ZERO, driver);
+        self.schedule_delivery(process_index, delivery, Span::ZERO, scheduler);
         self.record_fault_effect(fault);
     }
 
@@ -102,7 +102,7 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         fault: u32,
         message: M::Message,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let process = &mut self.processes[process_index];
         if !process.is_up {
@@ -110,7 +110,7 @@ impl<M: Machine> Cluster<M> {
         }
         process.faults_keeping_down.insert(fault);
         process.is_asked_to_stop = true;
-        self.send_from_fault(process_index, fault, message, driver);
+        self.send_from_fault(process_index, fault, message, scheduler);
     }
 
     /// Returns the disks that the nodes which are down would find at their next start. The run must be over.

@@ -1,6 +1,6 @@
 //! Replays recorded processes: the clocks of their computers, their starts and their ends.
 
-use super::{Cluster, Delivery, Driver, PendingAction};
+use super::{Cluster, Delivery, PendingAction, Scheduler};
 use crate::cluster::event::CrashCause;
 use interregnum_core::{Input, Life, Machine, NodeId, NodePart, ProcessId};
 
@@ -38,10 +38,10 @@ impl<M: Machine> Cluster<M> {
         receiver_index: usize,
         part: NodePart,
         life: Life,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let delivery = Delivery::new(Input::Exited { part, life });
-        self.deliver_or_queue(receiver_index, delivery, driver);
+        self.deliver_or_queue(receiver_index, delivery, scheduler);
     }
 
     /// Returns the volumes that have changes which are not durable, each with the process that made the last one.
@@ -67,10 +67,10 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         life: Life,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         self.processes[process_index].life = life.0.saturating_sub(1);
-        self.start(process_index, driver);
+        self.start(process_index, scheduler);
     }
 
     /// Returns the index of the timer if it is armed.
@@ -92,19 +92,19 @@ impl<M: Machine> Cluster<M> {
         own_volumes: &[u8],
         durable_counts: &[u64],
         lost_counts: &mut Vec<u64>,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) -> Result<(), String> {
-        self.crash(process_index, CrashCause::Crash, driver);
+        self.crash(process_index, CrashCause::Crash, scheduler);
         let node = self.processes[process_index].id.node;
         for &volume in own_volumes {
             let volume_index = usize::from(volume);
             lost_counts.resize(lost_counts.len().max(volume_index + 1), 0);
             let recorded_count = durable_counts.get(volume_index).copied().unwrap_or(0);
             let removed_count = recorded_count + lost_counts[volume_index];
-            self.make_recorded_durable(node, volume, removed_count, driver)?;
+            self.make_recorded_durable(node, volume, removed_count, scheduler)?;
             while let Some(change) = self.volume(node, volume).remove_next() {
                 lost_counts[volume_index] += 1;
-                self.show_lost_change(node, &change, driver);
+                self.show_lost_change(node, &change, scheduler);
             }
         }
         Ok(())
@@ -116,7 +116,7 @@ impl<M: Machine> Cluster<M> {
         node: NodeId,
         volume: u8,
         removed_count: u64,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) -> Result<(), String> {
         if self.volume(node, volume).removed_count > removed_count {
             return Err(format!("volume {volume} lost writes that were durable"));
@@ -125,7 +125,7 @@ impl<M: Machine> Cluster<M> {
             if self.volume(node, volume).is_synced() {
                 return Err(format!("volume {volume} has writes that the process did not make"));
             }
-            self.make_next_durable(node, volume, driver);
+            self.make_next_durable(node, volume, scheduler);
         }
         Ok(())
     }

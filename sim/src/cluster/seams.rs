@@ -5,7 +5,7 @@
 //! The system is asked for seams only while a fault is waiting for one.
 
 use super::process::{EffectHandling, Interruption, PlannedInterruption};
-use super::{Cluster, CrashedStep, Driver, Miss, remove_first};
+use super::{Cluster, CrashedStep, Miss, Scheduler, remove_first};
 use crate::cluster::event::{CrashCause, Event, MessageId};
 use crate::scenario::{PathPattern, START_SEAM, SYNC_SEAM, SeamSide, SeamTrigger};
 use interregnum_core::{Effect, Machine};
@@ -151,7 +151,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         effect: Effect<M>,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let mut seams = [None; 3];
         let of_fact =
@@ -161,28 +161,28 @@ impl<M: Machine> Cluster<M> {
             self.processes[process_index].effect_handling
         {
             let is_write = matches!(effect, Effect::Write { .. });
-            let own = self.seam_of(process_index, &effect, driver);
+            let own = self.seam_of(process_index, &effect, scheduler);
             seams = [own, is_write.then_some(ANY_WRITE), of_fact.as_deref()];
             let planned = &mut self.processes[process_index].planned_interruptions;
             let interruption = remove_first(planned, |next| next.after_effects <= effect_count);
             let at_seam =
                 || self.reach_seam(process_index, SeamSide::Before, &seams, path.as_deref());
             if let Some(interruption) = interruption.or_else(at_seam) {
-                self.interrupt(process_index, interruption, driver);
+                self.interrupt(process_index, interruption, scheduler);
             }
         }
         match self.processes[process_index].effect_handling {
-            EffectHandling::Perform => self.perform(process_index, effect, driver),
+            EffectHandling::Perform => self.perform(process_index, effect, scheduler),
             EffectHandling::Interruptible(effect_count) => {
                 self.processes[process_index].effect_handling =
                     EffectHandling::Interruptible(effect_count + 1);
                 self.step_progress.note_performed(&effect);
-                self.perform(process_index, effect, driver);
+                self.perform(process_index, effect, scheduler);
                 if self.processes[process_index].is_up
                     && let Some(interruption) =
                         self.reach_seam(process_index, SeamSide::After, &seams, path.as_deref())
                 {
-                    self.interrupt(process_index, interruption, driver);
+                    self.interrupt(process_index, interruption, scheduler);
                 }
             }
             EffectHandling::Defer => {
@@ -202,31 +202,31 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         machine: Box<M>,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let StepProgress { is_noticeable, has_dropped_write } = self.step_progress;
         if is_noticeable {
             let process = self.processes[process_index].id;
             self.processes[process_index].machine = Some(machine);
-            driver.after_crashed_step(self, CrashedStep { process, has_dropped_write });
+            scheduler.after_crashed_step(self, CrashedStep { process, has_dropped_write });
             self.processes[process_index].machine = None;
         }
     }
 
     /// Ends a step. Applies an interruption that does not depend on the number of effects.
     #[cold]
-    pub(super) fn end_step(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
+    pub(super) fn end_step(&mut self, process_index: usize, scheduler: &mut impl Scheduler<M>) {
         self.step_progress = StepProgress::default();
         let process = &mut self.processes[process_index];
         if matches!(process.effect_handling, EffectHandling::Interruptible(_))
             && let Some(interruption) =
                 remove_first(&mut process.planned_interruptions, |next| next.at_once)
         {
-            self.interrupt(process_index, interruption, driver);
+            self.interrupt(process_index, interruption, scheduler);
         }
         if self.processes[process_index].is_up {
             for held in self.held_assertions.drain(..) {
-                driver.judge_assertion(held);
+                scheduler.judge_assertion(held);
             }
         } else {
             self.held_assertions.clear();
@@ -241,7 +241,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         PlannedInterruption { fault, kind, .. }: PlannedInterruption,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         if self.spares(self.processes[process_index].id.node, fault, kind) {
             return;
@@ -249,15 +249,15 @@ impl<M: Machine> Cluster<M> {
         self.record_fault_effect(fault);
         match kind {
             Interruption::Crash => {
-                self.keep_down(process_index, fault, CrashCause::Crash, driver);
+                self.keep_down(process_index, fault, CrashCause::Crash, scheduler);
             }
             Interruption::Power => {
-                self.keep_down(process_index, fault, CrashCause::Power, driver);
+                self.keep_down(process_index, fault, CrashCause::Power, scheduler);
                 self.power_failures.push((fault, self.processes[process_index].id.node));
             }
             Interruption::Pause => {
                 self.processes[process_index].effect_handling = EffectHandling::Defer;
-                self.pause(process_index, fault, driver);
+                self.pause(process_index, fault, scheduler);
             }
         }
     }
@@ -268,7 +268,7 @@ impl<M: Machine> Cluster<M> {
         &self,
         process_index: usize,
         effect: &Effect<M>,
-        driver: &impl Driver<M>,
+        scheduler: &impl Scheduler<M>,
     ) -> Option<&'static str> {
         if let Some(seam) = self.seam_of_program(effect) {
             return Some(seam);
@@ -289,7 +289,7 @@ impl<M: Machine> Cluster<M> {
             Effect::Halt(reason) => Event::Halted { process, reason },
             _ => return None,
         };
-        driver.seam_at(&event)
+        scheduler.seam_at(&event)
     }
 
     /// Applies a fault that waits for a sync of the process's own disk, just before or after the sync completes.
@@ -301,7 +301,7 @@ impl<M: Machine> Cluster<M> {
         life: u32,
         ticket: &M::Ticket,
         side: SeamSide,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) -> bool {
         let process = &self.processes[process_index];
         if self.seam_watches.is_empty()
@@ -317,7 +317,7 @@ impl<M: Machine> Cluster<M> {
         else {
             return false;
         };
-        self.interrupt(process_index, interruption, driver);
+        self.interrupt(process_index, interruption, scheduler);
         interruption.kind == Interruption::Power
     }
 
@@ -327,7 +327,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         side: SeamSide,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let process = &self.processes[process_index];
         if self.seam_watches.is_empty() || !process.is_up || process.is_paused() {
@@ -335,7 +335,7 @@ impl<M: Machine> Cluster<M> {
         }
         match self.reach_seam(process_index, side, &[Some(START_SEAM)], None) {
             Some(interruption) if interruption.at_once && side == SeamSide::After => {
-                self.interrupt(process_index, interruption, driver)
+                self.interrupt(process_index, interruption, scheduler)
             }
             interruption => {
                 self.processes[process_index].planned_interruptions.extend(interruption)

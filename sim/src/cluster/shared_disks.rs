@@ -7,7 +7,9 @@
 
 use super::disk_content::DiskChange;
 use super::storage::SyncPoint;
-use super::{Cluster, Delivery, Driver, Payload, PendingAction, SendOutcome, TraceMark, grow_to};
+use super::{
+    Cluster, Delivery, Payload, PendingAction, Scheduler, SendOutcome, TraceMark, grow_to,
+};
 use crate::cluster::clock::TrueTime;
 use interregnum_core::{DiskError, DiskOutcome, DiskSlot, Input, Machine, NodeId, Span};
 
@@ -103,7 +105,7 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         disk: NodeId,
         kind: RequestKind<M>,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let path = self.disk_paths.get(process_index, disk);
         path.last_issued += 1;
@@ -116,7 +118,7 @@ impl<M: Machine> Cluster<M> {
                     && (has_earlier_under_way
                         || self.is_shared_disk(disk) && !self.volume(disk, 0).is_synced()) =>
             {
-                self.acknowledge_early(process_index, ticket, driver)
+                self.acknowledge_early(process_index, ticket, scheduler)
             }
             _ => self.processes[process_index].life,
         };
@@ -127,15 +129,15 @@ impl<M: Machine> Cluster<M> {
         }
         let from = self.endpoint(process_index);
         let to = self.disk_endpoint(disk);
-        let send_outcome = driver.decide_delivery(self, from, to, Payload::Disk);
+        let send_outcome = scheduler.decide_delivery(self, from, to, Payload::Disk);
         let SendOutcome::Arrives { after, .. } = send_outcome else {
             return self.lose_request(&request);
         };
         let path = self.disk_paths.get(process_index, disk);
-        let arrival = driver.now().after(after).max(path.last_arrival);
+        let arrival = scheduler.now().after(after).max(path.last_arrival);
         path.last_arrival = arrival;
-        let after = arrival.since(driver.now());
-        self.schedule(PendingAction::SharedDisk(request), after, driver);
+        let after = arrival.since(scheduler.now());
+        self.schedule(PendingAction::SharedDisk(request), after, scheduler);
     }
 
     fn is_shared_disk(&self, node: NodeId) -> bool {
@@ -157,7 +159,7 @@ impl<M: Machine> Cluster<M> {
     pub(super) fn handle_disk_request(
         &mut self,
         request: SharedDiskRequest<M>,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let SharedDiskRequest { process_index, life, disk, number, .. } = request;
         let requester = self.processes[process_index].id;
@@ -175,35 +177,41 @@ impl<M: Machine> Cluster<M> {
         let path = self.disk_paths.get(process_index, disk);
         path.last_received = path.last_received.max(number);
         match request.kind {
-            RequestKind::Change(change) => self.accept_change(disk, 0, change, driver),
-            RequestKind::Read(slot, ticket) if driver.has_disk_faults() => {
+            RequestKind::Change(change) => self.accept_change(disk, 0, change, scheduler),
+            RequestKind::Read(slot, ticket) if scheduler.has_disk_faults() => {
                 let kind = RequestKind::DelayedRead(slot, ticket);
                 let action = PendingAction::SharedDisk(SharedDiskRequest { kind, ..request });
                 let key = self.pending_actions.insert(action);
-                self.schedule_from_disk(disk, requester.node, key, Span::ZERO, driver);
+                self.schedule_from_disk(disk, requester.node, key, Span::ZERO, scheduler);
             }
             RequestKind::Read(slot, ticket) | RequestKind::DelayedRead(slot, ticket) => {
-                let outcome = self.read_slot(disk, 0, slot, requester, driver);
-                self.send_disk_response(receiver, disk, ticket, (outcome, TraceMark(None)), driver);
+                let outcome = self.read_slot(disk, 0, slot, requester, scheduler);
+                self.send_disk_response(
+                    receiver,
+                    disk,
+                    ticket,
+                    (outcome, TraceMark(None)),
+                    scheduler,
+                );
             }
             RequestKind::Sync(ticket) => {
                 if path.take_loss(number) {
                     let failed = (DiskOutcome::Failed(DiskError::Io), TraceMark(None));
-                    return self.send_disk_response(receiver, disk, ticket, failed, driver);
+                    return self.send_disk_response(receiver, disk, ticket, failed, scheduler);
                 }
                 let sync_point = self.nodes[disk.index()].volume(0).sync_point();
-                let after = driver.sync_duration(disk);
+                let after = scheduler.sync_duration(disk);
                 let power_failures_before = self.nodes[disk.index()].power_failure_count;
                 let kind = RequestKind::Flush { sync_point, power_failures_before, ticket };
                 let action = PendingAction::SharedDisk(SharedDiskRequest { kind, ..request });
                 let key = self.pending_actions.insert(action);
-                self.schedule_from_disk(disk, requester.node, key, after, driver);
+                self.schedule_from_disk(disk, requester.node, key, after, scheduler);
             }
             RequestKind::Flush { power_failures_before, .. }
                 if power_failures_before != self.nodes[disk.index()].power_failure_count => {}
             RequestKind::Flush { sync_point, ticket, .. } => {
-                let outcome = self.end_sync(receiver, disk, 0, (sync_point, &ticket), driver);
-                self.send_disk_response(receiver, disk, ticket, outcome, driver);
+                let outcome = self.end_sync(receiver, disk, 0, (sync_point, &ticket), scheduler);
+                self.send_disk_response(receiver, disk, ticket, outcome, scheduler);
             }
         }
     }
@@ -216,7 +224,7 @@ impl<M: Machine> Cluster<M> {
         disk: NodeId,
         ticket: M::Ticket,
         (outcome, cause): (DiskOutcome<M::Record>, TraceMark),
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let to = self.processes[process_index].id.node;
         if self.record_loss_if_cut(disk, to) {
@@ -225,10 +233,10 @@ impl<M: Machine> Cluster<M> {
         let from = self.disk_endpoint(disk);
         let to = self.endpoint(process_index);
         if let SendOutcome::Arrives { after, .. } =
-            driver.decide_delivery(self, from, to, Payload::Disk)
+            scheduler.decide_delivery(self, from, to, Payload::Disk)
         {
             let delivery = Delivery::for_life(life, Input::Disk { ticket, outcome }, cause);
-            self.schedule_delivery(process_index, delivery, after, driver);
+            self.schedule_delivery(process_index, delivery, after, scheduler);
         }
     }
 }

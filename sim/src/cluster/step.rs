@@ -8,7 +8,7 @@ use super::shared_disks::RequestKind;
 use super::slab::fill;
 use super::step_host::StepHost;
 use super::{
-    Cluster, Delivery, Driver, KnownTimer, LocalSync, Payload, PendingAction, QueuedInput,
+    Cluster, Delivery, KnownTimer, LocalSync, Payload, PendingAction, QueuedInput, Scheduler,
     SendOutcome,
 };
 use crate::cluster::event::{Client, Event};
@@ -25,7 +25,7 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         input: Input<M>,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         self.begin_step(process_index);
         let process = &mut self.processes[process_index];
@@ -35,7 +35,7 @@ impl<M: Machine> Cluster<M> {
         let config = process.spare_config.take().unwrap_or_else(|| Arc::clone(&process.config));
         let id = process.id;
         let assertions = LibraryAssertions::begin(self.planted_bug);
-        let mut host = StepHost { cluster: self, process: id, process_index, driver };
+        let mut host = StepHost { cluster: self, process: id, process_index, scheduler };
         machine.step(&config, input, &mut Context::new(id, &mut host));
         assertions.pass_to(&mut host);
         let process = &mut self.processes[process_index];
@@ -43,12 +43,12 @@ impl<M: Machine> Cluster<M> {
         if process.is_up {
             fill(&mut process.machine, machine);
             fill(&mut process.spare_config, config);
-            driver.after_step(self, id);
+            scheduler.after_step(self, id);
         } else {
-            self.show_crashed_step(process_index, machine, driver);
+            self.show_crashed_step(process_index, machine, scheduler);
         }
         if !is_undisturbed {
-            self.end_step(process_index, driver);
+            self.end_step(process_index, scheduler);
         }
     }
 
@@ -63,19 +63,19 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Continues with the effects of an interrupted step. Faults can interrupt the step once more.
-    pub(super) fn resume_step(&mut self, process_index: usize, driver: &mut impl Driver<M>) {
+    pub(super) fn resume_step(&mut self, process_index: usize, scheduler: &mut impl Scheduler<M>) {
         let rest = std::mem::take(&mut self.processes[process_index].remaining_effects);
         let mut activities =
             std::mem::take(&mut self.processes[process_index].remaining_activities);
         self.begin_step(process_index);
         for (index, effect) in rest.into_iter().enumerate() {
             while let Some((_, activity)) = activities.pop_front_if(|(count, _)| *count <= index) {
-                self.tell_activity(process_index, activity, driver);
+                self.tell_activity(process_index, activity, scheduler);
             }
-            self.emit_interruptible(process_index, effect, driver);
+            self.emit_interruptible(process_index, effect, scheduler);
         }
         for (_, activity) in activities {
-            self.tell_activity(process_index, activity, driver);
+            self.tell_activity(process_index, activity, scheduler);
         }
         self.step_progress = StepProgress::default();
     }
@@ -85,13 +85,13 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         activity: Activity,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let process = &mut self.processes[process_index];
         match process.effect_handling {
             _ if !process.is_up => {}
             EffectHandling::Perform | EffectHandling::Interruptible(_) => {
-                driver.tell(process.id, activity)
+                scheduler.tell(process.id, activity)
             }
             EffectHandling::Defer => {
                 process.remaining_activities.push_back((process.remaining_effects.len(), activity));
@@ -105,51 +105,53 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         effect: Effect<M>,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let process = self.processes[process_index].id;
         match effect {
-            Effect::Send { to, message } => self.send_slowly(process_index, to, message, driver),
-            Effect::Arm { timer, window } => self.arm_timer(process_index, timer, window, driver),
-            Effect::Cancel(timer) => self.disarm_timer(process_index, &timer, driver),
+            Effect::Send { to, message } => self.send_slowly(process_index, to, message, scheduler),
+            Effect::Arm { timer, window } => {
+                self.arm_timer(process_index, timer, window, scheduler)
+            }
+            Effect::Cancel(timer) => self.disarm_timer(process_index, &timer, scheduler),
             Effect::Read { at, ticket } => match at.volume {
                 Volume::Local(volume) => {
-                    self.read_local(process_index, volume, at.slot, ticket, driver)
+                    self.read_local(process_index, volume, at.slot, ticket, scheduler)
                 }
                 Volume::Shared(disk) => {
                     let read = RequestKind::Read(at.slot, ticket);
-                    self.send_disk_request(process_index, disk, read, driver);
+                    self.send_disk_request(process_index, disk, read, scheduler);
                 }
             },
             Effect::Write { at, records: RecordRange::One(record) } => {
-                self.write(process_index, at, record, driver)
+                self.write(process_index, at, record, scheduler)
             }
             Effect::Write { at, records: RecordRange::Many(records) } => {
                 for (nth, record) in (0..).zip(records) {
-                    self.write(process_index, at.offset(nth), record, driver);
+                    self.write(process_index, at.offset(nth), record, scheduler);
                 }
             }
             Effect::Erase { volume, slots } => {
                 let change = DiskChange::new(process, ChangeKind::Erase(slots));
-                self.submit_change(process_index, volume, change, driver);
+                self.submit_change(process_index, volume, change, scheduler);
             }
             Effect::Sync { volume, ticket } => {
-                self.begin_sync(process_index, volume, ticket, driver)
+                self.begin_sync(process_index, volume, ticket, scheduler)
             }
-            Effect::Reply { call, reply } => self.send_reply(process_index, call, reply, driver),
-            Effect::Notify { to, notice } => self.send_notice(process_index, to, notice, driver),
-            Effect::Spawn(part) => self.spawn(ProcessId { node: process.node, part }, driver),
+            Effect::Reply { call, reply } => self.send_reply(process_index, call, reply, scheduler),
+            Effect::Notify { to, notice } => self.send_notice(process_index, to, notice, scheduler),
+            Effect::Spawn(part) => self.spawn(ProcessId { node: process.node, part }, scheduler),
             Effect::Kill(part) => {
-                self.kill(process_index, ProcessId { node: process.node, part }, driver);
+                self.kill(process_index, ProcessId { node: process.node, part }, scheduler);
             }
-            Effect::Watchdog(after) => self.set_watchdog(process.node, after, driver),
+            Effect::Watchdog(after) => self.set_watchdog(process.node, after, scheduler),
             Effect::Fact(fact) => {
                 if let Some(fact) = self.apply_fact_bug(fact) {
-                    driver.see(self, &Event::Fact { process, fact: &fact });
+                    scheduler.see(self, &Event::Fact { process, fact: &fact });
                 }
             }
-            Effect::Probe(name) => driver.see(self, &Event::Probe { process, name }),
-            Effect::Halt(reason) => self.halt(process_index, reason, driver),
+            Effect::Probe(name) => scheduler.see(self, &Event::Probe { process, name }),
+            Effect::Halt(reason) => self.halt(process_index, reason, scheduler),
         }
     }
 
@@ -159,13 +161,13 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         at: DiskPlace,
         record: M::Record,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let by = self.processes[process_index].id;
-        driver.see_frequent(self, &Event::Written { process: by, at, record: &record });
+        scheduler.see_frequent(self, &Event::Written { process: by, at, record: &record });
         let kind = ChangeKind::Write(StoredRecord { home: at, record });
-        let change = DiskChange { by, cause: driver.latest_mark(), kind };
-        self.submit_change(process_index, at.volume, change, driver);
+        let change = DiskChange { by, cause: scheduler.latest_mark(), kind };
+        self.submit_change(process_index, at.volume, change, scheduler);
     }
 
     fn send_notice(
@@ -173,22 +175,22 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         to: NodePart,
         notice: M::Notice,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let process = self.processes[process_index].id;
-        driver.see_frequent(self, &Event::Notified { from: process, to, notice: &notice });
+        scheduler.see_frequent(self, &Event::Notified { from: process, to, notice: &notice });
         let receiver_index = self.process_index(ProcessId { node: process.node, part: to });
         let Some(receiver_index) = receiver_index else { return };
         if self.apply_notice_bug() {
             return;
         }
         let ends = (self.endpoint(process_index), self.endpoint(receiver_index));
-        if let SendOutcome::Arrives { after, .. } = driver.decide_notice_delivery(self, ends) {
+        if let SendOutcome::Arrives { after, .. } = scheduler.decide_notice_delivery(self, ends) {
             let last_notice_arrival = &mut self.processes[process_index].last_notice_arrival;
-            *last_notice_arrival = driver.now().after(after).max(*last_notice_arrival);
+            *last_notice_arrival = scheduler.now().after(after).max(*last_notice_arrival);
             let mut delivery = Delivery::new(Input::Notice { from: process.part, notice });
-            delivery.cause = driver.latest_mark();
-            self.schedule_delivery(receiver_index, delivery, after, driver);
+            delivery.cause = scheduler.latest_mark();
+            self.schedule_delivery(receiver_index, delivery, after, scheduler);
         }
     }
 
@@ -197,7 +199,7 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         timer: M::Timer,
         window: Window,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let window = self.apply_timer_bug(window);
         let process = &mut self.processes[process_index];
@@ -205,7 +207,7 @@ impl<M: Machine> Cluster<M> {
         let clock = &clocks.clock;
         let rate_fault = clocks.rate_fault();
         let window = Window { min: clock.true_span(window.min), max: clock.true_span(window.max) };
-        let window = driver.slow_down(process.id.node, &timer, window);
+        let window = scheduler.slow_down(process.id.node, &timer, window);
         let timers = &mut process.timers;
         let timer_index = timers.iter().position(|known| known.timer == timer);
         // Reuse the place of a timer that has fired or was cancelled.
@@ -221,7 +223,7 @@ impl<M: Machine> Cluster<M> {
         process
             .backlog
             .retain(|input| !matches!(input, QueuedInput::Timer(due) if *due == timer_index));
-        driver.schedule_timer(process_index, timer_index, window);
+        scheduler.schedule_timer(process_index, timer_index, window);
         if let Some(fault) = rate_fault {
             self.record_fault_effect(fault);
         }
@@ -240,12 +242,12 @@ impl<M: Machine> Cluster<M> {
         &mut self,
         process_index: usize,
         timer: &M::Timer,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let timers = &mut self.processes[process_index].timers;
         if let Some(timer_index) = timers.iter().position(|known| known.timer == *timer) {
             timers[timer_index].is_armed = false;
-            driver.cancel_timer(process_index, timer_index);
+            scheduler.cancel_timer(process_index, timer_index);
         }
     }
 
@@ -255,15 +257,15 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         volume: Volume,
         change: DiskChange<M::Record>,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         match volume {
             Volume::Local(volume) => {
                 let node = self.processes[process_index].id.node;
-                self.accept_change(node, volume, change, driver);
+                self.accept_change(node, volume, change, scheduler);
             }
             Volume::Shared(disk) => {
-                self.send_disk_request(process_index, disk, RequestKind::Change(change), driver)
+                self.send_disk_request(process_index, disk, RequestKind::Change(change), scheduler)
             }
         }
     }
@@ -274,24 +276,24 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         volume: Volume,
         ticket: M::Ticket,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         match volume {
             Volume::Local(volume) => {
                 let node = self.processes[process_index].id.node;
                 let life = match self.acks_early() && !self.volume(node, volume).is_synced() {
-                    true => self.acknowledge_early(process_index, &ticket, driver),
+                    true => self.acknowledge_early(process_index, &ticket, scheduler),
                     false => self.processes[process_index].life,
                 };
                 let sync_point = self.sync_point_of(node, volume, &ticket);
-                let after = driver.sync_duration(node);
+                let after = scheduler.sync_duration(node);
                 let (key, place) = self.pending_actions.vacant_place();
                 let sync = LocalSync { process_index, life, volume, sync_point, ticket };
                 fill(place, PendingAction::EndSync(sync));
-                self.schedule_from_disk(node, node, key, after, driver);
+                self.schedule_from_disk(node, node, key, after, scheduler);
             }
             Volume::Shared(disk) => {
-                self.send_disk_request(process_index, disk, RequestKind::Sync(ticket), driver)
+                self.send_disk_request(process_index, disk, RequestKind::Sync(ticket), scheduler)
             }
         }
     }
@@ -301,20 +303,20 @@ impl<M: Machine> Cluster<M> {
         process_index: usize,
         id: CallId,
         reply: M::Reply,
-        driver: &mut impl Driver<M>,
+        scheduler: &mut impl Scheduler<M>,
     ) {
         let process = self.processes[process_index].id;
-        driver.see_frequent(self, &Event::Replied { process, id, reply: &reply });
+        scheduler.see_frequent(self, &Event::Replied { process, id, reply: &reply });
         let Some(client) = client_of(id).filter(|client| client.0 < self.client_count) else {
             return;
         };
         let from = self.endpoint(process_index);
         let to = self.client_endpoint(client);
         if let SendOutcome::Arrives { after, .. } =
-            driver.decide_delivery(self, from, to, Payload::Reply)
+            scheduler.decide_delivery(self, from, to, Payload::Reply)
         {
-            let cause = driver.latest_mark();
-            self.schedule(PendingAction::Reply { client, id, reply, cause }, after, driver);
+            let cause = scheduler.latest_mark();
+            self.schedule(PendingAction::Reply { client, id, reply, cause }, after, scheduler);
         }
     }
 }

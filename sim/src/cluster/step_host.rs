@@ -3,7 +3,7 @@
 use super::process::EffectHandling;
 use super::slab::fill;
 use super::{
-    Cluster, Driver, MessageInFlight, NO_NAME_SERVER, ReachedAssertion, library_assertions,
+    Cluster, MessageInFlight, NO_NAME_SERVER, ReachedAssertion, Scheduler, library_assertions,
 };
 use crate::scenario::SocketFault;
 use interregnum_core::internal::FIXED_TIMING;
@@ -39,31 +39,31 @@ impl<M: Machine> Cluster<M> {
     }
 }
 
-/// The host of a machine during a step. It reads the node's clocks, asks the driver for random numbers, and carries out
+/// The host of a machine during a step. It reads the node's clocks, asks the scheduler for random numbers, and carries out
 /// effects.
 pub(super) struct StepHost<'a, M: Machine, D> {
     pub(super) cluster: &'a mut Cluster<M>,
     /// The process that executes the step, and its index.
     pub(super) process: ProcessId,
     pub(super) process_index: usize,
-    pub(super) driver: &'a mut D,
+    pub(super) scheduler: &'a mut D,
 }
 
-impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
+impl<M: Machine, D: Scheduler<M>> Host<M> for StepHost<'_, M, D> {
     fn now(&mut self) -> LocalTime {
-        self.driver.on_clock_reading(self.process, false);
+        self.scheduler.on_clock_reading(self.process, false);
         self.cluster.record_monotonic_reading(self.process_index);
-        self.cluster.clock_of(self.process_index).monotonic(self.driver.now())
+        self.cluster.clock_of(self.process_index).monotonic(self.scheduler.now())
     }
 
     fn wall(&mut self) -> WallTime {
-        self.driver.on_clock_reading(self.process, true);
+        self.scheduler.on_clock_reading(self.process, true);
         self.cluster.record_wall_clock_reading(self.process_index);
-        self.cluster.clock_of(self.process_index).wall(self.driver.now())
+        self.cluster.clock_of(self.process_index).wall(self.scheduler.now())
     }
 
     fn pick(&mut self, bound: NonZeroU32) -> u32 {
-        self.driver.pick(self.process_index, bound)
+        self.scheduler.pick(self.process_index, bound)
     }
 
     fn life(&mut self) -> Life {
@@ -75,7 +75,7 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
         if self.cluster.processes[self.process_index].may_have_stopped() {
             self.cluster.held_assertions.push(reached);
         } else {
-            self.driver.judge_assertion(reached);
+            self.scheduler.judge_assertion(reached);
         }
     }
 
@@ -90,52 +90,52 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
 
     fn preview(&mut self) -> Preview {
         let mut preview = Preview::default();
-        let now = self.driver.now();
+        let now = self.scheduler.now();
         preview.wall = self.cluster.clock_of(self.process_index).wall(now);
         preview.planted_bug = self.cluster.planted_bug.map(|(name, _)| name);
         preview.nodes = self.cluster.computers();
         preview.elapsed = Span::nanos(now.0);
-        preview.is_traced = self.driver.is_traced();
+        preview.is_traced = self.scheduler.is_traced();
         if self.cluster.operating_system.is_some() {
             let node = self.process.node;
-            self.driver.preview_reader(&mut preview);
+            self.scheduler.preview_reader(&mut preview);
             preview.address_changes = self.cluster.network.address_changes;
             preview.is_cut_off = self.cluster.network.is_cut_off(node, preview.nodes);
-            preview.has_disk_faults = self.driver.has_disk_faults();
-            preview.thread_rests = self.driver.thread_rests(node);
+            preview.has_disk_faults = self.scheduler.has_disk_faults();
+            preview.thread_rests = self.scheduler.thread_rests(node);
             preview.lacks_descriptors =
-                self.driver.foresees_fault(SocketFault::NoDescriptors.class(), [node, node]);
+                self.scheduler.foresees_fault(SocketFault::NoDescriptors.class(), [node, node]);
         }
         preview
     }
 
     fn note(&mut self, words: std::fmt::Arguments<'_>, is_whole_step: bool) {
         if self.cluster.processes[self.process_index].is_up {
-            self.driver.note(words, is_whole_step);
+            self.scheduler.note(words, is_whole_step);
         }
     }
 
     fn tell(&mut self, activity: Activity) {
-        self.cluster.tell_activity(self.process_index, activity, self.driver);
+        self.cluster.tell_activity(self.process_index, activity, self.scheduler);
     }
 
     fn has_fault(&mut self, class: &'static str, peer: ProcessId) -> bool {
         if class == NO_NAME_SERVER && self.cluster.operating_system.is_some() {
             return self.cluster.record_failed_look_up(self.process.node);
         }
-        let fault = self.driver.fault_of_class(class, [self.process.node, peer.node]);
+        let fault = self.scheduler.fault_of_class(class, [self.process.node, peer.node]);
         fault.map(|fault| self.cluster.record_fault_effect(fault)).is_some()
     }
 
     fn file_error(&mut self, operation: FileOperation, path: &str) -> Option<DiskError> {
-        self.cluster.file_error(self.process.node, operation, path, self.driver)
+        self.cluster.file_error(self.process.node, operation, path, self.scheduler)
     }
 
     fn emit(&mut self, effect: Effect<M>) {
         if self.begin_effect() {
-            self.cluster.perform(self.process_index, effect, self.driver);
+            self.cluster.perform(self.process_index, effect, self.scheduler);
         } else {
-            self.cluster.emit_interruptible(self.process_index, effect, self.driver);
+            self.cluster.emit_interruptible(self.process_index, effect, self.scheduler);
         }
         self.end_effect();
     }
@@ -146,11 +146,11 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
             return self.emit(Effect::Send { to, message });
         }
         if let Some((envelope, after)) =
-            self.cluster.send(self.process_index, to, &message, self.driver)
+            self.cluster.send(self.process_index, to, &message, self.scheduler)
         {
             let (key, place) = self.cluster.messages.vacant_place();
             fill(place, MessageInFlight { envelope, message });
-            self.driver.schedule_message(key, after);
+            self.scheduler.schedule_message(key, after);
         }
         self.end_effect();
     }
@@ -161,7 +161,7 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
         if !self.begin_effect() {
             return self.emit(Effect::Write { at, records: RecordRange::One(record) });
         }
-        self.cluster.write(self.process_index, at, record, self.driver);
+        self.cluster.write(self.process_index, at, record, self.scheduler);
         self.end_effect();
     }
 
@@ -169,12 +169,12 @@ impl<M: Machine, D: Driver<M>> Host<M> for StepHost<'_, M, D> {
         if !self.begin_effect() {
             return self.emit(Effect::Sync { volume, ticket });
         }
-        self.cluster.begin_sync(self.process_index, volume, ticket, self.driver);
+        self.cluster.begin_sync(self.process_index, volume, ticket, self.scheduler);
         self.end_effect();
     }
 }
 
-impl<M: Machine, D: Driver<M>> StepHost<'_, M, D> {
+impl<M: Machine, D: Scheduler<M>> StepHost<'_, M, D> {
     /// Begins an effect, so that a panic is not attributed to the machine. Returns true if no fault may interrupt the
     /// step.
     fn begin_effect(&mut self) -> bool {

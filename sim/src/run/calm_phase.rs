@@ -17,7 +17,7 @@ use super::view::RunView;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::Event;
 use crate::cluster::rng::{RandomSource, SeededRng};
-use crate::cluster::{DelaySelector, Driver as _};
+use crate::cluster::{DelaySelector, Scheduler as _};
 use crate::run::timeline::ScheduledEvent;
 use crate::scenario::{CalmPhase, Ratio};
 use crate::system::{SufficientSets, System};

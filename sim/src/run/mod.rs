@@ -53,7 +53,7 @@ use crate::check::{Check, Failure, View};
 use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::event::Client;
 use crate::cluster::{
-    ArrivedReply, Cluster, Connections, Driver as _, HostBug, PlantedHostBug, RealPrograms,
+    ArrivedReply, Cluster, Connections, HostBug, PlantedHostBug, RealPrograms, Scheduler as _,
 };
 use crate::run::latency::{Answer, shortest_outage_in};
 use crate::run::monitor::{Cancelled, Monitor};

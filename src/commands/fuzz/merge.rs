@@ -8,7 +8,7 @@ use super::journal::{self, Entry, Journal, JournalContent, Schedule};
 use super::report::report_results;
 use crate::Program;
 use crate::args::ResultFormat;
-use crate::exit::CommandResult;
+use crate::exit::CliResult;
 use crate::files::{path_error, temporary_file, write_error};
 use crate::io::Io;
 use crate::output::report_folder::{JOURNAL_FILE, LIST_FILE};
@@ -24,7 +24,7 @@ pub(crate) fn merge(
     paths: &[PathBuf],
     out: Option<&Path>,
     io: &mut Io,
-) -> CommandResult {
+) -> CliResult {
     let only_folder = match paths {
         [only] => Some(only.as_path()),
         _ => None,

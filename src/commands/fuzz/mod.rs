@@ -20,7 +20,7 @@ pub(super) use merge::merge;
 use super::start_threads;
 use crate::Program;
 use crate::args::{CampaignSeed, FuzzArgs, ShardChoice, verbosity};
-use crate::exit::{CommandError, CommandResult, Exit};
+use crate::exit::{CliError, CliResult, Exit};
 use crate::input;
 use crate::io::Io;
 use crate::output::report_folder::remove_report;
@@ -55,7 +55,7 @@ struct CampaignPlan<'s> {
 }
 
 /// Runs scenarios with new seeds.
-pub(crate) fn fuzz(program: &Program, args: &FuzzArgs, io: &mut Io) -> CommandResult {
+pub(crate) fn fuzz(program: &Program, args: &FuzzArgs, io: &mut Io) -> CliResult {
     let mut plan = CampaignPlan::new(program, args, io)?;
     let _lock = folder::claim(&args.out)?;
     let state = plan.load_state(io)?;
@@ -85,7 +85,7 @@ fn first_seed(args: &FuzzArgs) -> u64 {
 
 impl<'s> CampaignPlan<'s> {
     /// Reads the scenarios. Prints their mistakes.
-    fn new(program: &'s Program, args: &'s FuzzArgs, io: &mut Io) -> Result<Self, CommandError> {
+    fn new(program: &'s Program, args: &'s FuzzArgs, io: &mut Io) -> Result<Self, CliError> {
         let mut scenarios = input::load_scenarios(program, &args.paths, args.output.quiet, io)?;
         // The findings of earlier campaigns are added later in any case. Here they would count as scenarios of the
         // user.
@@ -99,7 +99,7 @@ impl<'s> CampaignPlan<'s> {
             let message = format!(
                 "{out}: all scenarios are inside the folder for the results; use --out with another folder"
             );
-            return Err(CommandError::new(Exit::Nothing, message));
+            return Err(CliError::new(Exit::Nothing, message));
         }
         scenarios.retain(|(path, _)| !is_own_finding(path));
         let total = scenarios.len();
@@ -119,7 +119,7 @@ impl<'s> CampaignPlan<'s> {
                 0 => input::no_scenarios_message(program, &args.paths),
                 _ => "every scenario here expects a failure or has a history; use `run` or `audit` for those".to_owned(),
             };
-            return Err(CommandError::new(Exit::Nothing, message));
+            return Err(CliError::new(Exit::Nothing, message));
         }
         if left_out > 0 && !args.output.quiet {
             io.print_note_line(&format!(

@@ -3,7 +3,7 @@
 use super::cluster::{ClusterFolder, SCENARIO_FILE, data_folder, read_calls, read_faults};
 use crate::Program;
 use crate::args::{JudgeArgs, OutputArgs};
-use crate::exit::{CommandResult, Exit};
+use crate::exit::{CliResult, Exit};
 use crate::io::Io;
 use crate::output::result_output::ResultOutput;
 use crate::progress::RunProgress;
@@ -62,7 +62,7 @@ fn without_unjudged_parts(system: &dyn AnySystem, scenario: &Scenario) -> (Scena
 /// Executes the recordings of a cluster again, prints the results, and writes the report.
 ///
 /// The faults of the scenario have already hit the real processes. They are only listed, and not injected again.
-pub(crate) fn judge(program: &Program, args: &JudgeArgs, io: &mut Io) -> CommandResult {
+pub(crate) fn judge(program: &Program, args: &JudgeArgs, io: &mut Io) -> CliResult {
     let path = args.folder.join(SCENARIO_FILE);
     let loaded = super::load_scenario(program, &path, io).ok_or("nothing was judged")?;
     let system = program.registry.find(&loaded.scenario.system);

@@ -15,7 +15,7 @@ pub(crate) use serve::serve;
 
 use crate::Program;
 use crate::args::{JudgeArgs, LiveArgs};
-use crate::exit::{CommandError, CommandResult, Exit};
+use crate::exit::{CliError, CliResult, Exit};
 use crate::files::path_error;
 use crate::input;
 use crate::io::Io;
@@ -61,14 +61,14 @@ fn unsupported_message(scenario: &Scenario) -> String {
 }
 
 /// Runs a scenario with real processes, and checks their recordings.
-pub(crate) fn live(program: &Program, args: &LiveArgs, io: &mut Io) -> CommandResult {
+pub(crate) fn live(program: &Program, args: &LiveArgs, io: &mut Io) -> CliResult {
     catch_interrupts();
     let ended_processes = run_cluster(program, args, io)?;
     let out = &args.out;
     if is_interrupted() {
         let judge = format!("{} judge {}", program.command, shell_quoted(out));
         let message = format!("interrupted; to check the recordings so far, run `{judge}`");
-        return Err(CommandError::new(Exit::INTERRUPTED, message));
+        return Err(CliError::new(Exit::INTERRUPTED, message));
     }
     let report = out.join("report");
     let args = JudgeArgs { folder: out.clone(), out: Some(report), output: args.output };

@@ -3,7 +3,7 @@
 use super::cluster::{ClusterFolder, SCENARIO_FILE, data_folder};
 use crate::Program;
 use crate::args::ServeArgs;
-use crate::exit::{CommandResult, Exit};
+use crate::exit::{CliResult, Exit};
 use crate::io::Io;
 use interregnum_core::{Life, NodeId, NodePart, ProcessId};
 use interregnum_host::{DataFolder, Node, NodeControl, NodeFaults};
@@ -33,7 +33,7 @@ pub(super) struct StartedLife {
 pub(super) const DISK_ERROR_CODE: i32 = 74;
 
 /// Runs a process until it is killed or its machine stops itself.
-pub(crate) fn serve(program: &Program, args: &ServeArgs, io: &mut Io) -> CommandResult {
+pub(crate) fn serve(program: &Program, args: &ServeArgs, io: &mut Io) -> CliResult {
     let process = ProcessId { node: NodeId(args.node), part: NodePart(args.part) };
     let (node, life) = prepare_node(program, args, process, io)?;
     let control = node.control();

@@ -2,7 +2,7 @@
 
 use super::nodes::Nodes;
 use crate::args::ReplayArgs;
-use crate::exit::CommandError;
+use crate::exit::CliError;
 use crate::io::Io;
 use crate::output::node_folders::replace_folder;
 use interregnum_core::{NodeId, Span};
@@ -43,7 +43,7 @@ pub(super) fn save(
     (loaded, outcome): (&LoadedScenario, &Outcome),
     cores: Option<(NodeId, Span)>,
     io: &mut Io,
-) -> Result<(), CommandError> {
+) -> Result<(), CliError> {
     let has_crashed = outcome.counts.contains_key(PROCESS_CRASHES);
     if args.out.is_none() && cores.is_none() && !has_crashed {
         return Ok(());

@@ -6,7 +6,7 @@ mod nodes;
 mod trace_printer;
 
 use crate::args::{DEFAULT_SEED, ReplayArgs, TraceFormat, default_seed};
-use crate::exit::{CommandError, CommandResult, Exit};
+use crate::exit::{CliError, CliResult, Exit};
 use crate::input;
 use crate::io::Io;
 use crate::program::{Program, SOUND_OPTION};
@@ -35,22 +35,22 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use trace_printer::TracePrinter;
 
 /// Repeats the run of one seed.
-pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> CommandResult {
+pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> CliResult {
     let path = args.path.display();
-    let mut loaded = input::load_scenario(program, &args.path, io).ok_or(CommandError::PRINTED)?;
+    let mut loaded = input::load_scenario(program, &args.path, io).ok_or(CliError::PRINTED)?;
     if args.sound {
         let sound = without_planted_bug(program, &loaded);
         loaded = sound.map_err(|reason| format!("{path}: {reason}; omit --sound"))?;
     }
     if let Some(reason) = reason_to_refuse(program, args, &loaded) {
         io.print_error_lines(&reason);
-        return Err(CommandError::PRINTED);
+        return Err(CliError::PRINTED);
     }
     let seed = match args.seed.or(loaded.scenario.seed.map(|seed| seed.0)) {
         Some(seed) => seed,
         None => default_seed()?.unwrap_or(DEFAULT_SEED),
     };
-    let system = program.registry.find(&loaded.scenario.system).ok_or(CommandError::PRINTED)?;
+    let system = program.registry.find(&loaded.scenario.system).ok_or(CliError::PRINTED)?;
     let nodes = Nodes::of(system, &loaded.scenario);
     let selected = nodes.select(&args.nodes)?;
     let wanted_cores = cores::wanted_cores(args, system, &nodes)?;
@@ -86,7 +86,7 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> Comma
                 "interrupted at {at} of virtual time, after {events} events; \
                  the same command starts from the beginning"
             );
-            Err(CommandError::new(Exit::INTERRUPTED, message))
+            Err(CliError::new(Exit::INTERRUPTED, message))
         }
         Err(panic) => {
             let what = if program.runs_real_programs() {
@@ -95,7 +95,7 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> Comma
                 "internal error"
             };
             let message = format!("{what}: {}", describe_panic(&*panic));
-            Err(CommandError::new(Exit::Internal, message))
+            Err(CliError::new(Exit::Internal, message))
         }
     }
 }

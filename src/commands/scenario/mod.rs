@@ -4,8 +4,8 @@ mod fields;
 mod format;
 
 use crate::Program;
-use crate::args::{Format, ScenarioCommand};
-use crate::exit::{CommandError, CommandResult, Exit};
+use crate::args::{Format, ScenarioSubcommand};
+use crate::exit::{CliError, CliResult, Exit};
 use crate::files::{path_error, write_new_file};
 use crate::input::{self, LoadError, built_in};
 use crate::io::Io;
@@ -23,39 +23,43 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 /// Runs a subcommand of `interregnum scenario`.
-pub(crate) fn scenario(program: &Program, command: &ScenarioCommand, io: &mut Io) -> CommandResult {
+pub(crate) fn scenario(program: &Program, command: &ScenarioSubcommand, io: &mut Io) -> CliResult {
     match command {
-        ScenarioCommand::Check { paths, format: Format::Human } => check(program, paths, io),
-        ScenarioCommand::Check { paths, format: Format::Json } => check_as_json(program, paths, io),
-        ScenarioCommand::Format { paths, check } => {
+        ScenarioSubcommand::Check { paths, format: Format::Human } => check(program, paths, io),
+        ScenarioSubcommand::Check { paths, format: Format::Json } => {
+            check_as_json(program, paths, io)
+        }
+        ScenarioSubcommand::Format { paths, check } => {
             let files = find_files(program, paths, io)?;
             refuse_built_in(program, &files)?;
             Ok(format_scenarios(program, &files, *check, io))
         }
-        ScenarioCommand::List { paths, format } => list(program, paths, *format, io),
-        ScenarioCommand::Faults { kind, format } => {
+        ScenarioSubcommand::List { paths, format } => list(program, paths, *format, io),
+        ScenarioSubcommand::Faults { kind, format } => {
             print(&describe_faults(program, kind.as_deref(), *format, io.style())?, io)
         }
-        ScenarioCommand::Fields { name, format } => {
+        ScenarioSubcommand::Fields { name, format } => {
             print(&describe_fields(program, name.as_deref(), *format, io.style())?, io)
         }
-        ScenarioCommand::Glossary { system } => {
+        ScenarioSubcommand::Glossary { system } => {
             print(&glossary(program, system.as_deref(), io.style())?, io)
         }
-        ScenarioCommand::Schema { of_programs: true } => {
+        ScenarioSubcommand::Schema { of_programs: true } => {
             print(&format!("{:#}\n", input::programs::schema()?), io)
         }
-        ScenarioCommand::Schema { of_programs: false } => {
+        ScenarioSubcommand::Schema { of_programs: false } => {
             print(&format!("{:#}\n", scenario_schema(&program.registry)), io)
         }
-        ScenarioCommand::New { path, system, workload } => {
+        ScenarioSubcommand::New { path, system, workload } => {
             create_scenario(program, path, system.as_deref(), workload.as_deref(), io)
         }
-        ScenarioCommand::Copy { name, path } => copy_scenario(program, name, path.as_deref(), io),
+        ScenarioSubcommand::Copy { name, path } => {
+            copy_scenario(program, name, path.as_deref(), io)
+        }
     }
 }
 
-fn print(text: &str, io: &mut Io) -> CommandResult {
+fn print(text: &str, io: &mut Io) -> CliResult {
     io.print(text);
     Ok(Exit::Passed)
 }
@@ -151,7 +155,7 @@ fn text_or_json(format: Format, text: String, document: &impl Serialize) -> Stri
 }
 
 /// Checks scenario files, and prints mistakes and warnings with the lines that they concern.
-fn check(program: &Program, paths: &[PathBuf], io: &mut Io) -> CommandResult {
+fn check(program: &Program, paths: &[PathBuf], io: &mut Io) -> CliResult {
     let mut exit = Exit::Passed;
     for path in &find_files(program, paths, io)? {
         match input::load_scenario(program, path, io) {
@@ -167,7 +171,7 @@ fn check(program: &Program, paths: &[PathBuf], io: &mut Io) -> CommandResult {
 }
 
 /// Checks scenario files, and prints one JSON document with all mistakes.
-fn check_as_json(program: &Program, paths: &[PathBuf], io: &mut Io) -> CommandResult {
+fn check_as_json(program: &Program, paths: &[PathBuf], io: &mut Io) -> CliResult {
     let mut exit = Exit::Passed;
     let mut checked = Vec::new();
     for path in &find_files(program, paths, io)? {
@@ -185,7 +189,7 @@ fn check_as_json(program: &Program, paths: &[PathBuf], io: &mut Io) -> CommandRe
 }
 
 /// Lists scenarios in a table or a JSON document.
-fn list(program: &Program, paths: &[PathBuf], format: Format, io: &mut Io) -> CommandResult {
+fn list(program: &Program, paths: &[PathBuf], format: Format, io: &mut Io) -> CliResult {
     let mut exit = Exit::Passed;
     let mut listed = Vec::new();
     for path in &find_files(program, paths, io)? {
@@ -205,11 +209,7 @@ fn list(program: &Program, paths: &[PathBuf], format: Format, io: &mut Io) -> Co
 }
 
 /// Returns the scenario files in these paths. If there is none, prints a hint. An empty JSON document may still follow.
-fn find_files(
-    program: &Program,
-    paths: &[PathBuf],
-    io: &mut Io,
-) -> Result<Vec<PathBuf>, CommandError> {
+fn find_files(program: &Program, paths: &[PathBuf], io: &mut Io) -> Result<Vec<PathBuf>, CliError> {
     let files = input::find_scenario_files(program, paths, io)?;
     if files.is_empty() {
         io.fail(Exit::Nothing, &input::no_scenarios_message(program, paths));
@@ -236,7 +236,7 @@ fn create_scenario(
     system: Option<&str>,
     workload: Option<&str>,
     io: &mut Io,
-) -> CommandResult {
+) -> CliResult {
     let system = match system {
         Some(id) => find_system(program, id)?,
         None => program.registry.iter().next().ok_or("this program has no system")?,
@@ -263,12 +263,7 @@ fn create_scenario(
 }
 
 /// Writes a built-in scenario to a file: by default, one with the scenario's own name in the current folder.
-fn copy_scenario(
-    program: &Program,
-    name: &Path,
-    path: Option<&Path>,
-    io: &mut Io,
-) -> CommandResult {
+fn copy_scenario(program: &Program, name: &Path, path: Option<&Path>, io: &mut Io) -> CliResult {
     let Some(text) = built_in::text(program, name) else {
         let hint = built_in::suggest_name(program, name)
             .unwrap_or_else(|| format!("`{} scenario list` shows them", program.command));
@@ -295,7 +290,7 @@ fn write_scenario(
     text: &str,
     run_options: &str,
     io: &mut Io,
-) -> CommandResult {
+) -> CliResult {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
     if let Some(folder) = folder.filter(|folder| !folder.exists()) {
         let file = path.display();

@@ -14,16 +14,16 @@ const SUBSCRIPTION_BYTES: u64 = 48;
 
 pub(super) const CALLS: &[(&str, SystemCall)] = &[
     ("args_get", |os, memory, [list, texts, ..]| {
-        put_texts(&os.command.arguments, memory, list, texts)
+        put_texts(&os.launch.arguments, memory, list, texts)
     }),
     ("args_sizes_get", |os, memory, [count, size, ..]| {
-        put_sizes(&os.command.arguments, memory, count, size)
+        put_sizes(&os.launch.arguments, memory, count, size)
     }),
     ("environ_get", |os, memory, [list, texts, ..]| {
-        put_texts(&os.command.environment, memory, list, texts)
+        put_texts(&os.launch.environment, memory, list, texts)
     }),
     ("environ_sizes_get", |os, memory, [count, size, ..]| {
-        put_sizes(&os.command.environment, memory, count, size)
+        put_sizes(&os.launch.environment, memory, count, size)
     }),
     ("clock_res_get", |_, memory, [_, out, ..]| memory.put_words(out, &[1])),
     ("clock_time_get", |os, memory, [clock, _, out, ..]| {

@@ -132,14 +132,14 @@ impl Allowance {
 
 /// The way in which a module is started.
 #[derive(Debug, Default)]
-pub(crate) struct Command {
+pub(crate) struct Launch {
     pub(crate) arguments: Vec<String>,
     pub(crate) environment: Vec<String>,
     pub(crate) fuel: u64,
 }
 
 pub(crate) struct Os {
-    command: Arc<Command>,
+    launch: Arc<Launch>,
     rng: SeededRng,
     /// The node's monotonic clock at the last input, and the module's, which its readings may have advanced. In nanoseconds.
     input_time: u64,
@@ -171,7 +171,7 @@ pub(crate) struct Os {
 }
 
 impl Os {
-    pub(crate) fn new(command: Arc<Command>, mut files: Files, seed: u64) -> Self {
+    pub(crate) fn new(launch: Arc<Launch>, mut files: Files, seed: u64) -> Self {
         Self {
             rng: SeededRng::new(seed, RandomSource::Workload),
             input_time: 0,
@@ -189,8 +189,8 @@ impl Os {
             sync_result: None,
             has_failed_sync: false,
             outputs: Vec::new(),
-            fuel: Allowance::new(command.fuel),
-            command,
+            fuel: Allowance::new(launch.fuel),
+            launch,
             output_bytes: Allowance::new(MAX_OUTPUT_BYTES),
             counted_changes: 0,
         }

@@ -14,7 +14,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use std::slice;
 
-type ProgramsSystem = Simulation<Process, Command>;
+type ProgramsSystem = Simulation<Process, Cli>;
 
 pub(super) fn system_of(kinds: &[InstalledKind], workload: Option<String>) -> ProgramsSystem {
     let node_kinds = kinds.iter().map(|installed| installed.kind.clone()).collect();
@@ -65,9 +65,9 @@ impl Default for Settings {
 }
 
 /// The frontend of `interregnum --programs`. The scenario names a workload, and client programs perform its requests.
-pub(super) struct Command;
+pub(super) struct Cli;
 
-impl Frontend<Process> for Command {
+impl Frontend<Process> for Cli {
     type Settings = Settings;
     type Load = Load;
 

@@ -4,7 +4,7 @@
 //! redraws the picture.
 
 use crate::formatting::{abridged, format_count};
-use crate::story::scene::{MAX_NODES, NodeHistory};
+use crate::story::scene::{MAX_NODES, NodeStates};
 use crate::story::{Moment, MomentKind, Story};
 use interregnum_sim::run::outcome::Outcome;
 use maud::{Markup, html};
@@ -37,7 +37,7 @@ fn pairs(count: usize) -> impl Iterator<Item = (usize, usize)> {
 }
 
 impl Scene {
-    fn at(at_ns: u64, story: &Story, outcome: &Outcome, nodes: &[&NodeHistory]) -> Self {
+    fn at(at_ns: u64, story: &Story, outcome: &Outcome, nodes: &[&NodeStates]) -> Self {
         let mut scene = Self { nodes: Vec::new(), links: Vec::new(), cut: String::new() };
         for history in nodes {
             let roles = story.roles_at(outcome, history.node, at_ns);
@@ -141,7 +141,7 @@ fn words(moment: &Moment) -> Markup {
     }
 }
 
-fn cluster(nodes: &[&NodeHistory], scene: &Scene) -> Markup {
+fn cluster(nodes: &[&NodeStates], scene: &Scene) -> Markup {
     let count = nodes.len();
     let height = match count {
         1 | 2 => 7,

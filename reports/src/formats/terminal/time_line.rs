@@ -4,7 +4,7 @@ use super::TerminalStyle;
 use crate::explanation::NodeNames;
 use crate::formatting::{abridged, format_time};
 use crate::story::Story;
-use crate::story::scene::{Condition, NodeHistory, is_held_at, moved_first, node_of};
+use crate::story::scene::{Condition, NodeStates, is_held_at, moved_first, node_of};
 use interregnum_core::NodeId;
 use interregnum_sim::check::RoleLane;
 use interregnum_sim::run::outcome::Outcome;
@@ -150,7 +150,7 @@ fn spread<T>(axis: Axis, changes: &[(u64, T)]) -> Vec<(Range<usize>, &T)> {
     spread
 }
 
-fn node_row(axis: Axis, story: &Story, history: &NodeHistory) -> Vec<char> {
+fn node_row(axis: Axis, story: &Story, history: &NodeStates) -> Vec<char> {
     let mut cells = vec![RUNS; axis.count];
     for (columns, cut) in spread(axis, &story.links) {
         if cut.iter().any(|(from, to)| [*from, *to].contains(&history.node)) {

@@ -47,7 +47,7 @@ mod recent_nodes;
 mod relevance;
 mod replay;
 mod scenario_search;
-mod search_driver;
+mod search_scheduler;
 mod shared_events;
 mod state;
 mod step;

@@ -7,7 +7,7 @@ use super::{ClusterModel, ClusterState};
 use crate::check;
 use crate::cluster::event::{Client, CrashCause, Event};
 use crate::cluster::{
-    DiskRequest, Driver as _, Interruption, PlannedInterruption, PowerLossOutcome, SEARCH_FAULT,
+    DiskRequest, Interruption, PlannedInterruption, PowerLossOutcome, SEARCH_FAULT, Scheduler as _,
     call_id,
 };
 use crate::run::panics::panic_message;
@@ -62,8 +62,8 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
             SearchEvent::Drop(_) => self.spend(Budget::Drops, 1)?,
             SearchEvent::Complete(event) => {
                 let disk_request = take_nth(&mut disk_requests, event.nth)?;
-                let (cluster, mut driver) = self.driver();
-                cluster.complete(node_index, disk_request, &mut driver);
+                let (cluster, mut scheduler) = self.scheduler();
+                cluster.complete(node_index, disk_request, &mut scheduler);
             }
             SearchEvent::FailSync(changes) => {
                 let disk_request = take_nth(&mut disk_requests, changes.nth)?;
@@ -73,14 +73,14 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
                 self.spend(Budget::Timers, 1)?;
                 let timer = usize::from(event.nth);
                 node_state.timers.get(timer)?;
-                let (cluster, mut driver) = self.driver();
-                cluster.fire(node_index, timer, &mut driver);
+                let (cluster, mut scheduler) = self.scheduler();
+                cluster.fire(node_index, timer, &mut scheduler);
             }
             SearchEvent::Crash(_) => {
                 node_state.machine.as_ref()?;
                 self.spend(Budget::Crashes, 1)?;
-                let (cluster, mut driver) = self.driver();
-                cluster.crash(node_index, CrashCause::Crash, &mut driver);
+                let (cluster, mut scheduler) = self.scheduler();
+                cluster.crash(node_index, CrashCause::Crash, &mut scheduler);
             }
             SearchEvent::LosePower(changes) => {
                 disk_requests.clear();
@@ -88,8 +88,8 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
             }
             SearchEvent::Start(_) => {}
             SearchEvent::Resume(_) => {
-                let (cluster, mut driver) = self.driver();
-                cluster.resume(node_index, SEARCH_FAULT, &mut driver);
+                let (cluster, mut scheduler) = self.scheduler();
+                cluster.resume(node_index, SEARCH_FAULT, &mut scheduler);
             }
             // These choices affect no single node and are handled elsewhere.
             SearchEvent::Pass(_) | SearchEvent::Part(_) | SearchEvent::Heal => return None,
@@ -111,8 +111,8 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
     ) -> Option<()> {
         self.spend(Budget::DiskErrors, 1)?;
         self.effects.failing_sync = Some(fates.into());
-        let (cluster, mut driver) = self.driver();
-        cluster.complete(node_index, disk_request, &mut driver);
+        let (cluster, mut scheduler) = self.scheduler();
+        cluster.complete(node_index, disk_request, &mut scheduler);
         self.effects.failing_sync = None;
         Some(())
     }
@@ -137,8 +137,8 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
 
     fn deliver(&mut self, state: &ClusterState<M>, index: u16) -> Option<()> {
         let message = state.messages.get(usize::from(index))?;
-        let (cluster, mut driver) = self.driver();
-        cluster.deliver_message(message.sent.clone(), &mut driver);
+        let (cluster, mut scheduler) = self.scheduler();
+        cluster.deliver_message(message.sent.clone(), &mut scheduler);
         Some(())
     }
 
@@ -148,11 +148,11 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
         progress.is_waiting = true;
         let client = Client(u32::try_from(client).ok()?);
         let id = call_id(client, progress.calls_made.into());
-        let (cluster, mut driver) = self.driver();
+        let (cluster, mut scheduler) = self.scheduler();
         let to = cluster.process_at(node_index).id;
         let asked = Event::Asked { client, id, to, call };
-        driver.see(cluster, &asked);
-        cluster.deliver_call(node_index, (id, call.clone()), &mut driver);
+        scheduler.see(cluster, &asked);
+        cluster.deliver_call(node_index, (id, call.clone()), &mut scheduler);
         Some(())
     }
 
@@ -161,8 +161,8 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
         let torn_count = change_outcomes(fates).take(20).filter(|outcome| *outcome == 2).count();
         self.spend(Budget::PowerLosses, 1)?;
         self.spend(Budget::TornWrites, torn_count)?;
-        let (cluster, mut driver) = self.driver();
-        cluster.crash(node_index, CrashCause::Power, &mut driver);
+        let (cluster, mut scheduler) = self.scheduler();
+        cluster.crash(node_index, CrashCause::Power, &mut scheduler);
         let mut outcomes = change_outcomes(fates).map(|outcome| match outcome {
             0 => PowerLossOutcome::Lost,
             1 => PowerLossOutcome::Kept,
@@ -171,7 +171,7 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
         let id = NodeId(u8::try_from(node_index).ok()?);
         let next_outcome = &mut || outcomes.next().unwrap_or(PowerLossOutcome::Lost);
         let may_tear = &|_, _, _| true;
-        cluster.lose_power(id, SEARCH_FAULT, LocalTime(0), next_outcome, may_tear, &mut driver);
+        cluster.lose_power(id, SEARCH_FAULT, LocalTime(0), next_outcome, may_tear, &mut scheduler);
         Some(())
     }
 
@@ -200,9 +200,9 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
             SearchEvent::Crash(_) | SearchEvent::LosePower(_) | SearchEvent::Start(_)
         );
         if must_restart || choice.crash_after.is_some() {
-            let (cluster, mut driver) = self.driver();
-            cluster.release(node_index, SEARCH_FAULT, &mut driver);
-            cluster.start(node_index, &mut driver);
+            let (cluster, mut scheduler) = self.scheduler();
+            cluster.release(node_index, SEARCH_FAULT, &mut scheduler);
+            cluster.start(node_index, &mut scheduler);
         }
         Some(())
     }
@@ -215,10 +215,10 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
                 self.effects.pending_actions.push(action);
                 continue;
             }
-            let (cluster, mut driver) = self.driver();
-            let answer = cluster.carry_out(action, &mut driver);
+            let (cluster, mut scheduler) = self.scheduler();
+            let answer = cluster.carry_out(action, &mut scheduler);
             let Some(answer) = answer else { continue };
-            driver.see(cluster, &answer.to_event());
+            scheduler.see(cluster, &answer.to_event());
             self.effects.has_refused_call |= (self.is_refusal)(&answer.reply);
             if let Some(client) = self.next.clients.get_mut(answer.client.0 as usize) {
                 client.is_waiting = false;

@@ -7,7 +7,7 @@ use super::bounds::{self, CLAIMS_BOUND, COMBINATIONS_BOUND, EFFECTS_BOUND, SYSTE
 use super::checks::{CheckState, Checks};
 use super::choices::affected_node;
 use super::recent_nodes::RecentNodes;
-use super::search_driver::{SearchDriver, StepEffects};
+use super::search_scheduler::{SearchScheduler, StepEffects};
 use super::state::{ClientProgress, ClusterState, NetworkMessage};
 use super::summands::{clients_fingerprint, node_fingerprint, replace_summand};
 use super::{ClusterModel, SearchFailure, relevance};
@@ -108,8 +108,8 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
         model: &ClusterModel<'_, S>,
     ) -> ClusterState<M> {
         self.effects.combination_count = 1;
-        let (cluster, mut driver) = self.driver();
-        cluster.start_cluster(&mut driver);
+        let (cluster, mut scheduler) = self.scheduler();
+        cluster.start_cluster(&mut scheduler);
         let now = self.now;
         let nodes: Vec<_> = (0..self.loaded_nodes.len())
             .map(|index| {
@@ -153,12 +153,12 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
         state
     }
 
-    /// Returns the cluster and the driver that controls it in a search.
-    pub(super) fn driver(&mut self) -> (&mut Cluster<M>, SearchDriver<'_, 'r, M>) {
+    /// Returns the cluster and the scheduler that controls it in a search.
+    pub(super) fn scheduler(&mut self) -> (&mut Cluster<M>, SearchScheduler<'_, 'r, M>) {
         let &mut Self { now, has_time, ends_claims, .. } = self;
         let Self { cluster, checks, effects, observers, .. } = self;
         let observers = observers.as_mut();
-        (cluster, SearchDriver { checks, ends_claims, effects, now, observers, has_time })
+        (cluster, SearchScheduler { checks, ends_claims, effects, now, observers, has_time })
     }
 
     /// Applies a choice to `state`. Keeps the changes in `next`, from which [`Self::build_state`] can make a state.

@@ -31,7 +31,7 @@ use crate::cluster::clock::TrueTime;
 use crate::cluster::event::Event;
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::cluster::{
-    ANY_WRITE, Driver as _, Interruption, Miss, ReachedSeam, SeamWatch, single_links,
+    ANY_WRITE, Interruption, Miss, ReachedSeam, Scheduler as _, SeamWatch, single_links,
 };
 use crate::run::plan::PlannedFault;
 use crate::run::timeline::ScheduledEvent;

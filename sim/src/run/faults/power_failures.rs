@@ -3,7 +3,7 @@
 use super::lost_changes::{LostChange, choose_lost_changes};
 use crate::cluster::event::CrashCause;
 use crate::cluster::rng::SeededRng;
-use crate::cluster::{Driver as _, PowerLossOdds, PowerLossOutcome};
+use crate::cluster::{PowerLossOdds, PowerLossOutcome, Scheduler as _};
 use crate::run::Run;
 use crate::run::plan::random_clock_reading;
 use crate::run::traced::PowerFailure;

@@ -6,7 +6,7 @@ use crate::check::Failure;
 use crate::check::common::REPEATABLE;
 use crate::cluster::clock::{Clock, ClockChange, TrueTime};
 use crate::cluster::event::{Client, CrashCause, Event};
-use crate::cluster::{Driver as _, RecordedAction, client_of};
+use crate::cluster::{RecordedAction, Scheduler as _, client_of};
 use crate::run::latency::Answer;
 use crate::run::monitor::Cancelled;
 use crate::run::timeline::ScheduledEvent;

@@ -1,6 +1,6 @@
 //! Simulates time for one run: orders the events and makes every random choice from the run's seed.
 //!
-//! The timeline is the [`Driver`] of the cluster. It decides when messages arrive, timers fire and disk operations end,
+//! The timeline is the [`Scheduler`] of the cluster. It decides when messages arrive, timers fire and disk operations end,
 //! and applies the current faults of links and disks to these decisions.
 //!
 //! The frequent decisions are always inlined. Together with the cluster's slab, the batches of random words and the fast
@@ -22,8 +22,8 @@ use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::event::{Client, DropCause, Event};
 use crate::cluster::rng::{DelayDistribution, RandomSource, SeededRng, is_within};
 use crate::cluster::{
-    Cluster, DiskAccess, DiskDelay, DiskFaultEffect, Driver, Endpoint, Miss, Payload, SendOutcome,
-    TraceMark, grow_to,
+    Cluster, DiskAccess, DiskDelay, DiskFaultEffect, Endpoint, Miss, Payload, Scheduler,
+    SendOutcome, TraceMark, grow_to,
 };
 use crate::run::observers::Observers;
 use crate::scenario::{Disks, Network, Ratio, Scenario};
@@ -266,7 +266,7 @@ impl<'r, M: Machine> Timeline<'r, M> {
     }
 }
 
-impl<M: Machine> Driver<M> for Timeline<'_, M> {
+impl<M: Machine> Scheduler<M> for Timeline<'_, M> {
     fn now(&self) -> TrueTime {
         self.now
     }

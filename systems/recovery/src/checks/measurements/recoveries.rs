@@ -78,10 +78,10 @@ impl CompletedRecovery {
 
 /// All recoveries, and the nodes that had each rank.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct RecoveryHistory {
+pub(crate) struct PastRecoveries {
     completed: VecDeque<CompletedRecovery>,
     omitted_count: u64,
-    ranks: LiteMap<Rank, RankHistory>,
+    ranks: LiteMap<Rank, RankProgress>,
     /// The recent steps of the current epoch, each with the time of its first contribution.
     recent_steps: VecDeque<(u64, TrueTime)>,
     /// Each node's last step, with the time at which the node first contributed to it.
@@ -89,12 +89,12 @@ pub(crate) struct RecoveryHistory {
 }
 
 #[derive(Clone, Debug, Default)]
-struct RankHistory {
+struct RankProgress {
     terms: VecDeque<(NodeId, HolderTerm)>,
     periods: VecDeque<LanePeriod>,
 }
 
-impl RankHistory {
+impl RankProgress {
     /// Ends the term of the rank's last node, at the last step to which that node contributed. The steps that the job
     /// repeats are marked as lost work from `lost_since` on. The time until `next_node` works is marked, too.
     fn end_term(
@@ -126,9 +126,9 @@ impl RankHistory {
     }
 }
 
-impl RecoveryHistory {
+impl PastRecoveries {
     pub(crate) fn new(rank_count: u8) -> Self {
-        let ranks = Rank::all(usize::from(rank_count)).map(|rank| (rank, RankHistory::default()));
+        let ranks = Rank::all(usize::from(rank_count)).map(|rank| (rank, RankProgress::default()));
         Self { ranks: ranks.collect(), ..Self::default() }
     }
 
@@ -176,7 +176,7 @@ impl RecoveryHistory {
 
     /// Returns a lane for each rank. `still_since` is the time of the last step, if the job stands still.
     pub(crate) fn lanes(&self, still_since: Option<TrueTime>) -> Vec<RoleLane> {
-        let to_lane = |(rank, history): (&Rank, &RankHistory)| {
+        let to_lane = |(rank, history): (&Rank, &RankProgress)| {
             let mut terms: Vec<_> = history.terms.iter().map(|(_, term)| term.clone()).collect();
             if let Some((term, since)) = terms.last_mut().zip(still_since) {
                 stand_still(term, since);

@@ -1,6 +1,6 @@
 //! Collects the counters of a run, and the data for its timelines.
 
-use super::recoveries::{CompletedRecovery, RecoveryHistory, StageTimes, to_millis};
+use super::recoveries::{CompletedRecovery, PastRecoveries, StageTimes, to_millis};
 use crate::checks::evidence::{RostersByEpoch, sent_message};
 use crate::process::Process;
 use crate::settings::RecoverySettings;
@@ -26,7 +26,7 @@ pub(crate) struct RecoveryCounts {
     latest_step: u64,
     /// The stages that the recovery under way has reached, if there is one.
     stage_times: StageTimes,
-    recoveries: RecoveryHistory,
+    recoveries: PastRecoveries,
     epoch_count: u64,
     /// The number of nodes that took over a rank.
     replaced_count: u64,
@@ -90,7 +90,7 @@ impl RecoveryCounts {
         Self {
             patience: settings.patience(scenario),
             longest_until_accused: settings.longest_until_accused(scenario),
-            recoveries: RecoveryHistory::new(settings.rank_count(scenario)),
+            recoveries: PastRecoveries::new(settings.rank_count(scenario)),
             ..Self::default()
         }
     }

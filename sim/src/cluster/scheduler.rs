@@ -20,15 +20,15 @@ pub struct CrashedStep {
 }
 
 /// Makes all decisions: when messages arrive, when timers fire, and which random numbers are used. A random run uses a
-/// timeline as its driver. An exhaustive search uses another one.
+/// timeline as its scheduler. An exhaustive search uses another one.
 ///
-/// The cluster is compiled once for each driver, because an event needs about five decisions, and most are a few
+/// The cluster is compiled once for each scheduler, because an event needs about five decisions, and most are a few
 /// instructions.
-pub(crate) trait Driver<M: Machine> {
+pub(crate) trait Scheduler<M: Machine> {
     fn now(&self) -> TrueTime;
     /// Receives every event of the cluster, in order.
     fn see(&mut self, cluster: &Cluster<M>, event: &Event<'_, M>);
-    /// Like [`Driver::see`], for the places at which most events of a run occur. A driver may inline this method, so
+    /// Like [`Scheduler::see`], for the places at which most events of a run occur. A scheduler may inline this method, so
     /// that only the code for one kind of event remains.
     fn see_frequent(&mut self, cluster: &Cluster<M>, event: &Event<'_, M>) {
         self.see(cluster, event);

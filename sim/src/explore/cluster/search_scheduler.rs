@@ -1,15 +1,15 @@
-//! The driver of a cluster in a search.
+//! The scheduler of a cluster in a search.
 //!
-//! In a run, the driver schedules each message, disk operation and timer. In a search, nothing happens at a time of its
-//! own. So this driver only lists in [`StepEffects`] what a step has started. The search adds it to the state, where it
+//! In a run, the scheduler schedules each message, disk operation and timer. In a search, nothing happens at a time of its
+//! own. So this scheduler only lists in [`StepEffects`] what a step has started. The search adds it to the state, where it
 //! waits until a choice selects it.
 
 use super::checks::Checks;
 use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::event::Event;
 use crate::cluster::{
-    Cluster, DiskAccess, DiskDelay, DiskFaultEffect, DiskOperation, Driver, Endpoint, Payload,
-    ReachedAssertion, SendOutcome, TraceMark,
+    Cluster, DiskAccess, DiskDelay, DiskFaultEffect, DiskOperation, Endpoint, Payload,
+    ReachedAssertion, Scheduler, SendOutcome, TraceMark,
 };
 use crate::run::observers::Observers;
 use crate::system::EndOfClaims;
@@ -17,7 +17,7 @@ use interregnum_core::{DiskError, Machine, NodeId, ProcessId, Span, Window};
 use std::num::NonZeroU32;
 
 /// Controls a cluster during one step of a search.
-pub(super) struct SearchDriver<'s, 'r, M: Machine> {
+pub(super) struct SearchScheduler<'s, 'r, M: Machine> {
     pub(super) checks: &'s mut Checks<M>,
     pub(super) ends_claims: fn(&Event<'_, M>) -> Option<EndOfClaims>,
     pub(super) effects: &'s mut StepEffects,
@@ -53,7 +53,7 @@ pub(super) struct StepEffects {
     pub(super) has_refused_call: bool,
 }
 
-impl<M: Machine> Driver<M> for SearchDriver<'_, '_, M> {
+impl<M: Machine> Scheduler<M> for SearchScheduler<'_, '_, M> {
     fn now(&self) -> TrueTime {
         self.now
     }
