@@ -52,7 +52,7 @@ jobs:
           restore-keys: fingerprints-${{ matrix.machine }}-
       - run: rustup toolchain install
       - run: cargo build --release --locked
-      - run: .ci/fingerprints target/release/interregnum | tee ${{ matrix.machine }}.txt
+      - run: .ci/fingerprints target/release/interregnum machines | tee ${{ matrix.machine }}.txt
         shell: bash # with pipefail
       - uses: actions/upload-artifact@v7
         with:
