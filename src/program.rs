@@ -79,10 +79,9 @@ impl Program {
         Version::parse(&self.version)
     }
 
-    /// Returns true if the runs are those of real programs. One that ends in an error then has mostly met a limit of the
-    /// simulator, and no mistake in it.
-    pub(crate) fn runs_real_programs(&self) -> bool {
-        self.registry.iter().all(AnySystem::has_real_programs)
+    /// Returns true if a run that ends in an error has mostly met a limit of the simulator, and no mistake in it.
+    pub(crate) fn may_refuse_runs(&self) -> bool {
+        self.registry.iter().all(|system| system.profile().may_be_refused)
     }
 
     /// Describes a run that has ended without an outcome.
@@ -91,7 +90,7 @@ impl Program {
         scenario: impl Display,
         error: &SimulatorFailure,
     ) -> String {
-        if self.runs_real_programs() {
+        if self.may_refuse_runs() {
             format!("{scenario} cannot be simulated: {error}")
         } else {
             format!("internal error in {scenario}: {error}")

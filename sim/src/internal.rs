@@ -1,3 +1,5 @@
 //! Items for the other crates of this project. They may change in any release.
 
+pub use crate::cluster::real_programs::NodeAtCalm;
 pub use crate::run::chronicle::{Chronicle, Chronicler, Entry};
+pub use crate::system::profile::{ExplanationLimits, PlanOdds, Profile, ReductionRules};

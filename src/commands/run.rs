@@ -181,7 +181,7 @@ impl RunSession<'_> {
         }
         if let Some((message, replay)) = internal_error {
             let mut lines = vec![message.as_str()];
-            if self.program.runs_real_programs() {
+            if self.program.may_refuse_runs() {
                 // The message may end with the last lines of a program.
                 lines = message.lines().collect();
             }
@@ -427,7 +427,7 @@ impl RunSession<'_> {
             let mut failure = investigation.investigate(run);
             if let Some(regressions) = &mut self.regressions {
                 progress.line.suspend(|| regressions.store(&mut failure, (scenario, &name), io));
-                if system.has_real_programs() {
+                if system.profile().saves_evidence {
                     progress.line.suspend(|| {
                         regressions.store_program_evidence(&failure, system, (scenario, &name), io)
                     });

@@ -71,7 +71,7 @@ pub(crate) fn explain(
     }
     failure.set_reduced_file(&folder.join(REDUCED_FILE));
     let mut evidence = String::new();
-    if system.has_real_programs() {
+    if system.profile().saves_evidence {
         let nodes = folder.join(NODES_FOLDER);
         evidence =
             describe_evidence(&nodes, failure.save_program_evidence(system, scenario, &nodes));

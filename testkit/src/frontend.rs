@@ -1,8 +1,8 @@
 //! The differences between the ways in which users run a [`Simulation`].
 
 use crate::clients::{LocalClients, Turns};
-use crate::programs;
 use crate::simulation::Simulation;
+use interregnum_sim::internal::Profile;
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{Scenario, SeamTrigger};
 use schemars::JsonSchema;
@@ -138,19 +138,14 @@ impl<M: Machine> Frontend<M> for RustTest {
         }
         let Scenario { network, disks, .. } = setup.scenario;
         let answer = network.delay.longest().times(2) + disks.sync.longest();
+        let timeout = if test.local_clients.is_some() { Span::secs(1) } else { answer.times(4) };
         let settings = ClientSettings {
             clients: test.client_count(setup.scenario),
             staying: 0,
             nodes: test.first_kind(setup.scenario).len().try_into().unwrap_or(u8::MAX),
             pause: test.client_pause,
             answer,
-            timeout: test.client_timeout.unwrap_or(if test.programs.is_some() {
-                programs::CLIENT_TIMEOUT
-            } else if test.local_clients.is_some() {
-                Span::secs(1)
-            } else {
-                answer.times(4)
-            }),
+            timeout: test.client_timeout.or(Profile::of(test).client_timeout).unwrap_or(timeout),
         };
         let remote_call = test.clients.as_ref().map(|(_, new_call)| new_call);
         let new_call = test.local_clients.as_ref().or(remote_call).cloned();

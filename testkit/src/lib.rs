@@ -86,7 +86,6 @@
 //! | `system`, `clients` | that description as a system of the simulator |
 //! | `condition`, `state_checks`, `reply_checks` | the checks of the nodes' states, and of their replies |
 //! | `property_time` | the clocks that the closures of properties read |
-//! | `stalls` | the check that clients are served while the faults do not change |
 //! | `programs` | what differs if nodes run real programs |
 //! | `frontend` | the differences between a Rust test and `interregnum --programs` |
 //! | [`store`] | an object store as a service |
@@ -112,7 +111,6 @@ mod reply_checks;
 mod requests;
 mod resolution;
 mod simulation;
-mod stalls;
 mod state_checks;
 pub mod store;
 mod system;
@@ -120,9 +118,10 @@ mod verdict;
 
 pub use condition::Condition;
 pub use faults::WallClocks;
-// Only `interregnum-linux` names these items, and they may change in any version.
+// Only `interregnum-linux` names these items.
 #[doc(hidden)]
 pub use frontend::{Conventions, Frontend, RustTest};
+#[doc(hidden)]
 pub use programs::{ENDS_AT_START, MAX_REDUCTION_RUNS, ProgramSupport};
 // Only `interregnum-tokio` names this item.
 #[doc(hidden)]

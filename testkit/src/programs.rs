@@ -8,15 +8,15 @@ use interregnum_core::{Machine, NodeSet, Span};
 use interregnum_sim::check::{Check, EventName, PropertyCounts, PropertyKind, Report, View};
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_sim::cluster::{NodeCommand, OperatingSystem, RealPrograms};
+use interregnum_sim::internal::Profile;
 use std::fmt::Debug;
 use std::ops::Range;
 use std::sync::Arc;
 
-/// These times suit servers whose timeouts are about a second.
+/// This time suits servers whose timeouts are about a second.
 const CHAOS_TIME: Span = Span::secs(20);
-pub(crate) const CLIENT_TIMEOUT: Span = Span::secs(3);
 /// The most runs of a reduction with real programs, if each has 100,000 system calls. Shorter runs count for less.
-pub const MAX_REDUCTION_RUNS: u32 = 90;
+pub const MAX_REDUCTION_RUNS: u32 = Profile::PROGRAMS.reduction.max_runs;
 /// The probe of a program with a planted bug that ends so soon that it may never have worked.
 #[doc(hidden)]
 pub const ENDS_AT_START: &str = "ends-at-start";
@@ -43,11 +43,11 @@ pub(crate) struct ProgramNodes<M: Machine> {
     pub(crate) workload_of_bugs: Option<String>,
 }
 
-/// # Real programs
-///
-/// `interregnum-linux` calls these methods.
+/// # Properties of outputs
+// `interregnum-linux` calls the hidden methods.
 impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     /// Says that the nodes of a kind run real programs, or all nodes in a test without kinds. Several kinds may have a role.
+    #[doc(hidden)]
     pub fn with_programs<P: ProgramSupport<M>>(
         mut self,
         support: P,
@@ -80,6 +80,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     }
 
     /// Says that the nodes of a kind with these indices have a command. Call [`Self::with_programs`] first.
+    #[doc(hidden)]
     pub fn with_command(
         mut self,
         kind: Option<&'static str>,
@@ -93,6 +94,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     }
 
     /// Names the workload in the scenarios of planted bugs, for a frontend that has workloads.
+    #[doc(hidden)]
     pub fn with_workload_of_bugs(mut self, name: Option<String>) -> Self {
         if let Some(programs) = &mut self.programs {
             programs.workload_of_bugs = name;

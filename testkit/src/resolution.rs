@@ -5,6 +5,7 @@ use crate::requests::Draft;
 use crate::simulation::Simulation;
 use crate::store;
 use interregnum_core::Machine;
+use interregnum_sim::internal::Profile;
 use interregnum_sim::scenario::{
     ChaosKind, Fault, MessageFilter, NamedKind, Scenario, SocketFault, suggest_name,
 };
@@ -106,9 +107,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         }
         classes.extend(self.service_classes());
         classes.extend(self.possible_socket_faults().iter().map(|fault| fault.class()));
-        if self.programs.is_some() {
-            classes.extend([Fault::SIGTERM, NamedKind::ThreadRests.class()]);
-        }
+        classes.extend(Profile::of(self).own_kinds.iter().map(|kind| kind.class()));
         if self.programs.as_ref().is_some_and(|programs| !programs.commands.is_empty()) {
             classes.push(NamedKind::Command.class());
         }
@@ -118,8 +117,9 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     fn drawn_classes(&self) -> Vec<&'static str> {
         let mut classes = self.service_classes().to_vec();
         let mut socket_faults = self.requests.socket_faults.clone();
-        if self.programs.is_some() && self.requests.random_faults.is_none() {
-            socket_faults.insert(SocketFault::TcpReset);
+        if self.requests.random_faults.is_none() {
+            let implied = Profile::of(self).implied_kinds;
+            socket_faults.extend(implied.iter().filter_map(|kind| kind.socket_fault()));
         }
         classes.extend(socket_faults.iter().map(|fault| fault.class()));
         if self.requests.has_random_sigterms {
@@ -181,7 +181,8 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
                 ));
             }
         }
-        if self.requests.has_random_sigterms && self.programs.is_none() {
+        let has_signals = Profile::of(self).own_kinds.contains(&NamedKind::SignalTerm);
+        if self.requests.has_random_sigterms && !has_signals {
             return Err(
                 "`random_sigterms` needs nodes that run real programs. Remove the call.".to_owned()
             );

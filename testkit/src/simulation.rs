@@ -7,7 +7,6 @@ use crate::programs::ProgramNodes;
 use crate::reply_checks::{Model, ModelCheck, ReplyInvariant, ReplyTest};
 use crate::requests::Requests;
 use crate::resolution::Resolved;
-use crate::stalls::Stalls;
 use crate::state_checks::{Cluster, Committed, Eventually, StateInvariant};
 use interregnum_core::{
     Assertion, Machine, MachineData, NodeId, NodeSet, ProcessId, Span, WallTime,
@@ -689,11 +688,9 @@ impl<M: Machine> Simulation<M> {
         let property = Property::interned(Liveness, name, demand, demand);
         self.calm_bound = self.calm_bound.max(within);
         self.checks.push(Box::new(move |own, scenario| {
-            Box::new(ClientsServed::new(property, within).each_of(awaited(own, scenario)))
-        }));
-        self.checks.push(Box::new(move |own, scenario| {
-            let applies = !own.lists_healed_nodes(scenario);
-            Box::new(Stalls::new(property, within, own.readiness_in(scenario), applies))
+            let check = ClientsServed::new(property, within).each_of(awaited(own, scenario));
+            // If the test lists the nodes to heal, no other set of nodes has to serve.
+            Box::new(check.under_constant_faults(!own.lists_healed_nodes(scenario)))
         }));
         self.declare(property)
     }

@@ -1,12 +1,12 @@
 //! A [`Simulation`] as a system of the simulator.
 
 use crate::frontend::Frontend;
-use crate::programs;
 use crate::property_time::PropertyTime;
 use crate::simulation::{NodeKinds, Simulation};
 use interregnum_core::WallTime;
 use interregnum_sim::check::RoleTimeline;
 use interregnum_sim::cluster::{NodeCommand, OperatingSystem, Readiness, RealPrograms};
+use interregnum_sim::internal::Profile;
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{ExpectedResult, Scenario, SeamTrigger, to_formatted_json};
 use interregnum_sim::system::{NewsMessage, NodeKind, SeamFinder, SlowService, Slowness};
@@ -71,7 +71,7 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
     }
 
     fn max_repeated_runs(&self, _: &str) -> u32 {
-        if self.programs.is_some() { programs::MAX_REDUCTION_RUNS } else { u32::MAX }
+        Profile::of(self).reduction.max_runs
     }
 
     fn wall_clock_start(&self) -> Option<WallTime> {
@@ -260,7 +260,7 @@ impl<M: Machine, F: Frontend<M>> Membership<M> for Simulation<M, F> {
 impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     /// Returns the time for which healed nodes run at least, so that invariants see their recovery, and the late writes of a store.
     fn min_calm_time(&self) -> Span {
-        if self.programs.is_some() {
+        if Profile::of(self).waits_until_ready {
             return self.conventions.min_calm_time_of_programs;
         }
         Span::millis(if self.service_classes().is_empty() { 500 } else { 2100 })

@@ -244,8 +244,8 @@ impl Test<'_> {
         // Such a file is the result of a reduction, and another one would take as long again.
         let is_reduced =
             requested_file.is_some() && scenario.seed.is_some() && scenario.chaos.is_none();
-        if is_reduced && self.system.has_operating_system() && variable(Effort::VARIABLE).is_none()
-        {
+        let reduces_again = self.system.profile().reduction.reduces_again;
+        if is_reduced && !reduces_again && variable(Effort::VARIABLE).is_none() {
             self.effort = Effort::NONE;
         }
         // A user who asks for one run wants to see its failure.
@@ -407,7 +407,7 @@ impl Test<'_> {
         });
         match ended {
             Ok(_) => Ok(found),
-            Err(refusal) if self.system.has_real_programs() => {
+            Err(refusal) if self.system.profile().may_be_refused => {
                 Err(explain_refusal(loaded, &refusal))
             }
             Err(error) => Err(error.to_string()),

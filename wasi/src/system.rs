@@ -6,6 +6,7 @@ use crate::node::{Config, Node};
 use crate::os::{Launch, Record};
 use interregnum_files::Level;
 use interregnum_sim::cluster::ProgramOutputs;
+use interregnum_sim::internal::Profile;
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Duration;
 use interregnum_workloads::{Callers, Clients, Kind, Load, PROPERTIES, SERVED, checks, grid};
@@ -23,8 +24,6 @@ const FAULTS: [ChaosKind; 5] = [
     ChaosKind::PowerLoss,
     ChaosKind::SlowDisk,
 ];
-/// The most runs of a reduction. A run of a module takes seconds.
-const REDUCTION_RUNS: u32 = 100;
 
 /// Returns the system with the module that all nodes run. Without one, it describes its fields, but runs no scenario.
 #[must_use]
@@ -159,7 +158,7 @@ impl System for WasiSystem {
 
     /// A run that exceeds a limit is too slow to be repeated often.
     fn max_repeated_runs(&self, property: &str) -> u32 {
-        if property == LIMITS.id { 0 } else { REDUCTION_RUNS }
+        if property == LIMITS.id { 0 } else { Profile::MODULES.reduction.max_runs }
     }
 
     fn counters(&self) -> &'static [&'static str] {

@@ -279,12 +279,13 @@ impl Explanation {
             recording.lines.sort_by_key(|line| line.line);
             recording.lines.dedup_by_key(|line| line.line);
         }
-        // The stored faults are those near the failure, but an old power failure may be the cause of a program's.
-        if (scenario.chaos.is_none() || !trace.programs.is_empty()) && !trace.events.is_empty() {
+        // The stored faults are only those near the failure.
+        if (scenario.chaos.is_none() || trace.limits().tells_all_faults) && !trace.events.is_empty()
+        {
             explanation.faults =
                 faults::of_run(scenario, &run.outcome, &trace.faults, &background.node_names);
         }
-        if run.recording.is_some() && !trace.programs.is_empty() {
+        if run.recording.is_some() && trace.limits().keeps_log {
             explanation.log = Some(trace.log);
         }
         explanation
@@ -313,7 +314,7 @@ impl Explanation {
         let texts: Vec<_> = std::iter::once(what).chain(latest_evidence).collect();
         let is_stall = outcome.observed == Observed::Stalled;
         let mut names = BTreeSet::from_iter(texts.iter().flat_map(|text| names_in(text)));
-        if !trace.programs.is_empty() && !is_stall {
+        if trace.limits().follows_data && !is_stall {
             names = keys_of(what, violation);
         }
         let narrator =
@@ -333,6 +334,7 @@ impl Explanation {
             .filter(|step| !is_stall && is_involved(step));
         let outage = outcome.latency.unserved();
         let mut origin = Origin {
+            limits: trace.limits(),
             steps: evidence.steps(),
             texts,
             nodes: &violation.nodes,
@@ -350,7 +352,7 @@ impl Explanation {
         chosen.extend(losses::latest_steps_with_losses(&steps, &trace.power_failures));
         let note = |step| evidence.note(step).or((Some(step) == failing).then(String::new));
         explanation.steps = tell(&narrator, trace, &chosen, &note, is_stall);
-        if !trace.programs.is_empty() {
+        if trace.limits().tells_all_faults {
             faults::insert_as_steps(&mut explanation.steps, &trace.faults, violation.at_ns, nodes);
         }
         let all_names = Names { nodes, parts: background.parts };
@@ -368,7 +370,12 @@ impl Explanation {
             explanation.leads.push(line.describe(&|node| nodes.of_node(node)));
         }
         if let Some(stall) = &stall {
-            explanation.leads.extend(narrator.standstill(outcome, violation, stall));
+            explanation.leads.extend(narrator.standstill(
+                outcome,
+                violation,
+                stall,
+                trace.limits(),
+            ));
         }
         if matches!(outcome.observed, Observed::Panicked(_))
             && let Some(step) = failing
@@ -380,7 +387,7 @@ impl Explanation {
                 .leads
                 .push(format!("{process} before it panicked: {}", outline(&before.state)));
         }
-        explanation.is_told_by_story = trace.programs.is_empty() && !explanation.steps.is_empty();
+        explanation.is_told_by_story = trace.limits().is_brief && !explanation.steps.is_empty();
         if explanation.is_told_by_story {
             let has_own_words =
                 trace.events.iter().any(|it| matches!(it.wording, Wording::Words(_)));

@@ -121,15 +121,19 @@ impl<'i> Investigation<'i> {
     pub fn investigate<'r>(&self, run: &'r mut KeptRun) -> InvestigatedFailure<'r> {
         let &Self { system, scenario, monitor, .. } = self;
         let failed = &run.outcome;
+        let profile = system.profile();
+        let affords_further_runs = profile.explanation.affords_further_runs;
         let mut limit = SearchLimit::new(monitor, failed.seed, self.deadline);
-        limit.compares_runs = self.effort != Effort::NONE || !system.has_real_programs();
+        limit.compares_runs = self.effort != Effort::NONE || affords_further_runs;
         let mut reduced = None;
         if self.reduces && failed.violation.is_some() && self.effort != Effort::NONE {
             // An interrupt from now on keeps the best result so far. A campaign reduces again when it is resumed.
             if self.campaign.is_none() && !monitor.is_cancelled() {
                 limit.essential = &NoMonitor;
                 match self.announcement(run) {
-                    Some(text) if system.has_operating_system() => monitor.show_progress(&text),
+                    Some(text) if profile.reduction.announces_at_once => {
+                        monitor.show_progress(&text)
+                    }
                     // Most reductions of state machines take less than a second.
                     announcement => limit.announcement = announcement,
                 }
@@ -144,9 +148,8 @@ impl<'i> Investigation<'i> {
         }
         if self.records {
             // A page shows only the neighbour of the explained run, and that of real programs costs a dozen slow runs.
-            let needs_neighbour = !system.has_real_programs()
-                || self.explains_original
-                || !matches!(reduced, Some(Ok(_)));
+            let needs_neighbour =
+                affords_further_runs || self.explains_original || !matches!(reduced, Some(Ok(_)));
             run.recording = match self.real_run {
                 Some(real) => record_without_neighbour(real, failed, monitor),
                 None if needs_neighbour && limit.compares_runs => {
@@ -172,7 +175,7 @@ impl<'i> Investigation<'i> {
         // The odds take hundreds of runs.
         if let Some((_, pool)) = self.campaign
             && reduced.is_some()
-            && !system.has_real_programs()
+            && affords_further_runs
             && let Ok(prepared) = system.prepare(scenario)
         {
             run.odds = failure_odds(&*prepared, &run.outcome, pool, &limit).unwrap_or_default();

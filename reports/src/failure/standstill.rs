@@ -8,6 +8,7 @@ use crate::story::values::round_times;
 use interregnum_core::Span;
 use interregnum_sim::check::HighlightKind;
 use interregnum_sim::cluster::event::{Client, EventKind as Kind};
+use interregnum_sim::internal::ExplanationLimits;
 use interregnum_sim::run::outcome::{Outcome, Violation};
 use interregnum_sim::run::stored_text::node_number;
 use std::collections::{BTreeMap, BTreeSet};
@@ -80,6 +81,7 @@ impl Narrator<'_, '_> {
         outcome: &Outcome,
         violation: &Violation,
         repetitions: &Repetitions<'_>,
+        limits: &ExplanationLimits,
     ) -> Vec<String> {
         let open = self.oldest_open_call().map(|call| &self.steps.all[call]);
         let healed = outcome.calm.as_ref().and_then(|calm| calm.healed.as_ref());
@@ -91,7 +93,7 @@ impl Narrator<'_, '_> {
             (!is_healed(name), !is_called && !is_among(&violation.nodes, name))
         });
         let more = processes.drain(processes.len().min(MAX_PROCESSES)..).count();
-        let mut lines = Vec::from_iter(self.describe_open_call(open));
+        let mut lines = Vec::from_iter(self.describe_open_call(open, limits));
         let mut shapes_of_programs = BTreeSet::new();
         for (name, process) in processes {
             let repeated = repetitions.by_process.get(name).map_or(&[][..], |all| all);
@@ -134,12 +136,15 @@ impl Narrator<'_, '_> {
         lines
     }
 
-    fn describe_open_call(&self, open: Option<&TraceStep<'_>>) -> Option<String> {
+    fn describe_open_call(
+        &self,
+        open: Option<&TraceStep<'_>>,
+        limits: &ExplanationLimits,
+    ) -> Option<String> {
         let known =
             if self.steps.complete_from > 0 { " from the last part of the run" } else { "" };
         let Some(step) = open else {
-            // The client of a program often answers with its own timeout, so that no call stays open.
-            let is_telling = !self.steps.calls.is_empty() && self.steps.programs.is_empty();
+            let is_telling = !self.steps.calls.is_empty() && limits.tells_lack_of_calls;
             return is_telling.then(|| format!("No call{known} is open at a running process."));
         };
         let line = step.first();

@@ -25,6 +25,7 @@ pub struct ClientsServed<M: Machine> {
     unanswered_calls: BTreeSet<CallId>,
     /// The clients that must still be served. Empty if any client is enough.
     awaited_clients: BTreeSet<Client>,
+    applies_under_faults: bool,
 }
 
 impl<M: Machine> ClientsServed<M> {
@@ -45,6 +46,7 @@ impl<M: Machine> ClientsServed<M> {
             has_clients: false,
             unanswered_calls: BTreeSet::new(),
             awaited_clients: BTreeSet::new(),
+            applies_under_faults: false,
         }
     }
 
@@ -58,6 +60,13 @@ impl<M: Machine> ClientsServed<M> {
     #[must_use]
     pub fn each_of(self, count: u32) -> Self {
         Self { awaited_clients: (0..count).map(Client).collect(), ..self }
+    }
+
+    /// Says whether the bound is also a [`Check::service_limit`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn under_constant_faults(self, applies: bool) -> Self {
+        Self { applies_under_faults: applies, ..self }
     }
 
     fn report_late(&mut self, took: Span, report: &mut Report) {
@@ -100,6 +109,10 @@ impl<M: Machine> StableHash for ClientsServed<M> {
 impl<M: Machine> Check<M> for ClientsServed<M> {
     fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<M>>> {
         Some(self)
+    }
+
+    fn service_limit(&self) -> Option<(&'static Property, Span)> {
+        self.applies_under_faults.then_some((self.counts.property, self.counts.bound?))
     }
 
     fn interest(&self) -> EventKinds {

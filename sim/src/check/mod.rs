@@ -132,6 +132,12 @@ pub trait Check<M: Machine>: Send {
         0
     }
 
+    /// Returns a property, and the time within which it requires service while the faults do not change. The run judges it.
+    #[doc(hidden)]
+    fn service_limit(&self) -> Option<(&'static Property, Span)> {
+        None
+    }
+
     /// Returns the holders of a role over time, for systems in which one process at a time holds a role.
     fn lanes(&self) -> Vec<RoleLane> {
         Vec::new()

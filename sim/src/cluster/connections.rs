@@ -34,7 +34,7 @@ pub(crate) struct Connections<M: Machine> {
 
 impl<M: Machine> Connections<M> {
     pub(crate) fn new(news: fn(ConnectionNews) -> M::Message, delay: Span, seed: u64) -> Self {
-        let rng = SeededRng::new(seed, RandomSource::Link(u32::MAX, u32::MAX));
+        let rng = SeededRng::new(seed, RandomSource::CONNECTIONS);
         Self { news, delay, rng, passing: BTreeMap::new(), starting: BTreeSet::new() }
     }
 

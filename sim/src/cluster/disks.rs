@@ -120,19 +120,20 @@ impl<M: Machine> Cluster<M> {
         let DiskChange { by, cause, kind } = change;
         let mut access = DiskAccess::of(DiskOperation::Erase);
         let mut is_in_journal = false;
+        let has_page_cache = self.program_nodes.contains(disk);
         if let ChangeKind::Write(stored) = &kind {
             access = DiskAccess::of(DiskOperation::Write);
             access.record_kind = (self.record_kind)(&stored.record);
             if let Some(record) = (self.program_outputs.record)(&stored.record) {
                 is_in_journal = !record.is_data();
-                if record.is_data() && self.program_nodes.contains(disk) {
+                if record.is_data() && has_page_cache {
                     access.operation = DiskOperation::WriteBack;
                     access.path = Some(record.path());
                 }
             }
         }
         // A file system protects names and lengths by its journal.
-        if self.program_nodes.contains(disk) && access.path.is_none() {
+        if has_page_cache && access.path.is_none() {
             return DiskChange { by, cause, kind };
         }
         let effect = scheduler.disk_fault_effect(self, disk, by.node, access);

@@ -40,7 +40,7 @@ mod process;
 mod processor_time;
 mod program_files;
 mod readiness;
-mod real_programs;
+pub(crate) mod real_programs;
 mod recordings;
 pub mod rng;
 mod scheduler;
@@ -80,15 +80,19 @@ pub use host_bug::HostBug;
 pub(crate) use host_bug::PlantedHostBug;
 pub(crate) use messages::MessageInFlight;
 pub(crate) use misses::{FaultEffects, Miss};
+#[doc(hidden)]
 pub use network::NO_NAME_SERVER;
 pub(crate) use network::{Network, single_links};
 pub(crate) use node_state::{DiskRequest, NodeState, SEARCH_FAULT, StepResults};
 pub(crate) use old_replies::OldRepliesFault;
+#[doc(hidden)]
 pub use operating_system::{Kernels, OperatingSystem};
 pub(crate) use process::{Interruption, PlannedInterruption, Process};
 pub use processor_time::ProcessorTime;
+#[doc(hidden)]
 pub use program_files::ProgramOutputs;
 pub use readiness::Readiness;
+#[doc(hidden)]
 pub use real_programs::{NodeCommand, RealPrograms};
 pub(crate) use recordings::RecordedAction;
 pub(crate) use scheduler::{

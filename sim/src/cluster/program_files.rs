@@ -21,7 +21,7 @@ pub struct ProgramOutputs<M: Machine> {
 }
 
 impl<M: Machine> ProgramOutputs<M> {
-    pub(super) const NONE: Self = Self { record: |_| None, ticket: |_| None, is_line: |_| false };
+    pub(crate) const NONE: Self = Self { record: |_| None, ticket: |_| None, is_line: |_| false };
 }
 
 impl<M: Machine> std::fmt::Debug for ProgramOutputs<M> {

@@ -32,6 +32,13 @@ impl<M: Machine> Cluster<M> {
         among.iter().filter(|node| !machine(*node).is_some_and(is_ready)).collect()
     }
 
+    /// Returns true if a node runs, but is not ready.
+    pub(crate) fn has_recovering_node(&self) -> bool {
+        let runs =
+            |node| self.process(ProcessId::main(node)).is_some_and(|it| it.machine.is_some());
+        self.unready_nodes().iter().any(runs)
+    }
+
     pub(super) fn is_needed(&self, node: NodeId) -> bool {
         self.readiness.as_ref().is_some_and(|Readiness { among, at_least, kinds, .. }| {
             let peers = kinds.iter().find(|kind| kind.contains(node)).unwrap_or(among);

@@ -1,5 +1,6 @@
 //! Nodes whose machines stand for real processes. They need time to start, have files, and can be asked to stop.
 
+use super::event::Event;
 use super::{Cluster, Delivery, ProcessorTime, ProgramOutputs, Scheduler, TraceMark};
 use interregnum_core::{DiskImage, DiskPlace, Input, Machine, NodeId, NodeSet, Span};
 use interregnum_files::Loss;
@@ -60,6 +61,40 @@ pub trait RealPrograms<M: Machine>: Debug + Send + Sync {
 
     /// Returns the sums over the runs of all threads since the last call.
     fn take_processor_time(&self) -> ProcessorTime;
+
+    // The run loop tells the programs the following, each time before the observers see it. After a failure, it tells nothing.
+
+    /// Learns the configuration of a node before the first node starts.
+    #[doc(hidden)]
+    fn introduce(&self, _node: NodeId, _config: &M::Config) {}
+
+    /// Learns of an event.
+    #[doc(hidden)]
+    fn follow_event(&self, _event: &Event<'_, M>, _now: Span) {}
+
+    /// Learns that a node has made a step, and still runs.
+    #[doc(hidden)]
+    fn follow_step(&self, _node: NodeId, _machine: Option<&M>, _now: Span) {}
+
+    /// Learns that the calm phase begins, before it heals any node.
+    #[doc(hidden)]
+    fn begin_calm_phase(&self, _healed: NodeSet, _nodes: &[NodeAtCalm<'_, M>], _now: Span) {}
+
+    /// Learns the time at which the run is judged.
+    #[doc(hidden)]
+    fn end_at(&self, _now: Span) {}
+}
+
+/// The state of a node when the calm phase begins.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct NodeAtCalm<'c, M> {
+    /// Its id.
+    pub node: NodeId,
+    /// `None` while it is down.
+    pub machine: Option<&'c M>,
+    /// True if it runs, and has never restarted.
+    pub is_in_first_life: bool,
 }
 
 /// A command that a user has brought for real programs.

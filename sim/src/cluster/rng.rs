@@ -55,6 +55,21 @@ pub enum RandomSource {
 }
 
 impl RandomSource {
+    // The enum is released, so further streams use numbers that no kind of fault and no link has.
+    pub(crate) const NAMED_FAULTS: Self = Self::Chaos(u8::MAX);
+    pub(crate) const FILE_FAULTS: Self = Self::Chaos(u8::MAX - 1);
+    pub(crate) const RESTS: Self = Self::Chaos(u8::MAX - 2);
+    pub(crate) const WARM_UP: Self = Self::Chaos(u8::MAX - 3);
+    pub(crate) const COMMANDS: Self = Self::Chaos(u8::MAX - 4);
+    pub(crate) const SPARED_CLIENTS: Self = Self::Chaos(u8::MAX - 5);
+    pub(crate) const SLOW_PERIOD: Self = Self::Chaos(u8::MAX - 6);
+    pub(crate) const CONNECTIONS: Self = Self::Link(u32::MAX, u32::MAX);
+
+    /// Returns the source of the times at which the listed fault with this index repeats.
+    pub(crate) const fn repetitions_of(index: u32) -> Self {
+        Self::Fault(u32::MAX / 2 + index)
+    }
+
     /// Returns the number of the stream. The top byte is a tag, and the other bytes identify the source. A tag never
     /// changes and is never used again, because stored seeds would give other runs.
     const fn stream(self) -> u64 {

@@ -15,6 +15,7 @@ mod validation;
 mod warnings;
 
 pub use crate::scenario::{MAX_FAULTS, MAX_FILE_BYTES};
+use crate::system::profile::Profile;
 pub use counter_names::{common_counter_names, system_counter_names};
 pub use load::{LoadedScenario, load_scenario};
 pub use registration::{
@@ -115,6 +116,18 @@ pub trait AnySystem: Send + Sync {
     /// Returns true if some nodes run tokio programs or real ones. Their events take much longer than those of machines.
     fn has_operating_system(&self) -> bool {
         false
+    }
+
+    /// Returns the values that depend on the form of the nodes.
+    #[doc(hidden)]
+    fn profile(&self) -> &'static Profile {
+        if self.has_real_programs() {
+            &Profile::PROGRAMS
+        } else if self.has_operating_system() {
+            &Profile::TOKIO
+        } else {
+            &Profile::MACHINES
+        }
     }
 
     /// Returns the kinds of records that faults can select.

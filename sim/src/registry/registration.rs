@@ -7,7 +7,9 @@ use crate::registry::system_scenario::{AsLive, SystemScenario, decode_workload};
 use crate::registry::{AnySystem, PreparedScenario, limits, validation};
 use crate::run::configured_system::WithSetup;
 use crate::run::outcome::Outcome;
+use crate::run::programs::programs_of;
 use crate::scenario::{Members, Mistake, Scenario, SeamTrigger, decode_settings};
+use crate::system::profile::Profile;
 use crate::system::{ExplorableSystem, Measure, RunTotals, Setup, System, means_processes};
 use interregnum_core::SharesDisks;
 use interregnum_core::encoded::EncodableMachine;
@@ -59,7 +61,7 @@ impl<S: System> Registration<S> {
                 None => own,
             };
         let mut seams = S::SEAMS;
-        if system.real_programs().is_some() {
+        if Profile::of(&system).has_output_seams {
             let mut all = [seams, &SeamTrigger::RARE_CHANGES, &[SeamTrigger::PRINT]].concat();
             let is_role = |word: &&&str| system.node_kinds().iter().all(|kind| kind.name != **word);
             for role in system.target_words().iter().filter(is_role) {
@@ -189,7 +191,7 @@ impl<S: System> AnySystem for Registration<S> {
     }
 
     fn take_processor_time(&self) -> Option<ProcessorTime> {
-        let time = self.system.real_programs()?.take_processor_time();
+        let time = programs_of(&*self.system).take_processor_time();
         (time.runs > 0).then_some(time)
     }
 
@@ -225,10 +227,13 @@ impl<S: System> AnySystem for Registration<S> {
         self.system.operating_system().is_some()
     }
 
+    fn profile(&self) -> &'static Profile {
+        Profile::of(&*self.system)
+    }
+
     fn max_repeated_runs(&self, failed: &Outcome) -> u32 {
         let has_faults = failed.faults.iter().any(|kind| kind.fired > 0);
-        if self.system.real_programs().is_some() && !has_faults {
-            // These runs are slow, and only their faults can be reduced.
+        if self.profile().reduction.needs_faults && !has_faults {
             return 0;
         }
         self.system.max_repeated_runs(failed.violation.as_ref().map_or("", |it| &it.invariant))

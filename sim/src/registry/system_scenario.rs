@@ -8,32 +8,20 @@ use crate::registry::live::{
     self, FollowedCluster, LiveClients, LiveProcess, LiveScenario, RecordedCluster,
 };
 use crate::registry::{PreparedScenario, warnings};
-use crate::run::WALL_CLOCK_READ;
 use crate::run::configured_system::WithSetup;
-use crate::run::lessons::Attempts;
 use crate::run::monitor::{Cancelled, Monitor, NoMonitor};
 use crate::run::outcome::Outcome;
-use crate::run::panics::{as_silent_as_here, with_silent_panics};
-use crate::run::plan::failover;
 use crate::run::staging::{StagedDeployment, stage};
 use crate::run::trace::Recorder;
+use crate::run::trials::{self, Fork};
 use crate::run::{plan, rerun, run};
-use crate::scenario::{
-    ChaosKind, ChaosSettings, Duration, Members, Mistake, Scenario, decode_settings,
-};
+use crate::scenario::{ChaosKind, ChaosSettings, Members, Mistake, Scenario, decode_settings};
+use crate::system::profile::Profile;
 use crate::system::{RandomSettings, Recommendation, RunTotals, Setup, System, TimingFigure};
 use interregnum_core::encoded::EncodableMachine;
 use interregnum_core::{LocalTime, NodeSet, Span};
 use schemars::{Schema, schema_for};
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, OnceLock};
-use std::thread;
-
-/// The virtual time of a trial run, and its largest number of events.
-const TRIAL_DURATION: Span = Span::secs(3);
-const MAX_TRIAL_EVENTS: u64 = 100_000;
-/// That of a main thread.
-const TRIAL_STACK_BYTES: usize = 8 << 20;
 
 /// The largest number of attempts to find random settings that the system accepts.
 const MAX_ATTEMPTS: u32 = 32;
@@ -85,7 +73,7 @@ pub(super) struct SystemScenario<S: System> {
     planted_bug: Option<&'static PlantedBug>,
     search_functions: Option<SearchFunctions<S>>,
     pub(super) as_live: Option<AsLive<S>>,
-    /// The result of [`Self::measure_failover`].
+    /// The result of [`trials::failover_time`].
     failover_time: OnceLock<Option<Span>>,
 }
 
@@ -192,97 +180,39 @@ impl<S: System> SystemScenario<S> {
         self.prepare_other(&Scenario { explore: None, ..self.scenario.clone() })
     }
 
-    /// Returns false if no process reads its wall clock in a short run without faults. A step of the wall clock can
-    /// then have no effect.
-    fn reads_wall_clock(&self) -> bool {
-        // Whole programs get no trial, because their first run is the one whose logs are printed.
-        if self.system.operating_system().is_some() {
-            return true;
-        }
-        let scenario = Scenario {
-            faults: Vec::new(),
-            chaos: None,
-            explore: None,
-            choices: None,
-            duration: Some(Duration(TRIAL_DURATION)),
-            max_events: MAX_TRIAL_EVENTS,
-            ..self.scenario.clone()
-        };
-        let trial =
-            || Some(self.prepare_other(&scenario)?.run(1).counts.contains_key(WALL_CLOCK_READ));
-        // If a check or the workload panics here, the real run will report it.
-        catch_unwind(AssertUnwindSafe(trial)).ok().flatten().unwrap_or(true)
+    /// Runs another scenario for the same system and planted bug, in the present thread.
+    fn run_variant(&self, scenario: &Scenario, seed: u64) -> Option<Outcome> {
+        self.prepare_other(scenario)?.run_here(seed, None, None, &NoMonitor).ok()
     }
 
     fn failover_time(&self) -> Option<Span> {
-        *self.failover_time.get_or_init(|| self.measure_failover())
-    }
-
-    /// Makes the trial of [`failover`], if all nodes are real programs and they have a role.
-    fn measure_failover(&self) -> Option<Span> {
-        if self.system.program_nodes(&self.setup()).len() < self.scenario.cluster.nodes.into() {
-            return None;
-        }
-        let kinds = self.system.node_kinds();
-        let is_role = |word: &&&str| kinds.iter().all(|kind| kind.name != **word);
-        self.system.target_words().iter().filter(is_role).find_map(|role| self.try_failover(role))
-    }
-
-    fn try_failover(&self, role: &str) -> Option<Span> {
-        let trial = self.prepare_other(&failover::trial_of(&self.scenario, role)?)?;
-        let mut attempts = Attempts::default();
-        loop {
-            let run = || trial.run_here(failover::TRIAL_SEED, None, None, &NoMonitor);
-            let attempt = || with_silent_panics(|| attempts.make(run));
-            let builder = thread::Builder::new().stack_size(TRIAL_STACK_BYTES);
-            // If the programs are refused, the real run reports it.
-            let result =
-                thread::scope(|scope| builder.spawn_scoped(scope, attempt).ok()?.join().ok())?;
-            if let Some(outcome) = result {
-                return failover::time_in(&outcome.ok()?, role);
-            }
-        }
+        *self.failover_time.get_or_init(|| {
+            let system = WithSetup { system: &*self.system, setup: &self.setup() };
+            trials::failover_time(&system, &|scenario, seed| self.run_variant(scenario, seed))
+        })
     }
 
     fn run_seed(
         &self,
         seed: u64,
-        fork: Option<(TrueTime, u64)>,
-        mut recorder: Option<&mut dyn Recorder>,
+        fork: Fork,
+        recorder: Option<&mut dyn Recorder>,
         monitor: &dyn Monitor,
     ) -> Result<Outcome, Cancelled> {
         let Some(system) = self.system.operating_system() else {
             return self.run_here(seed, fork, recorder, monitor);
         };
-        let mut result = None;
-        let rehearse = |seed, fork| {
-            let unrecorded =
-                || with_silent_panics(|| drop(self.run_here(seed, fork, None, monitor)));
-            match self.system.real_programs() {
-                // The run itself is refused again, and only that one saves the logs.
-                Some(_) => drop(catch_unwind(AssertUnwindSafe(unrecorded))),
-                None => unrecorded(),
-            }
-        };
-        system.set_shared_values(seed, &|| rehearse(0, None));
-        let mut attempts = Attempts::default();
-        loop {
-            let run = || {
-                let recorder = recorder.as_mut().map(|it| &mut **it as &mut dyn Recorder);
-                result = attempts.make(|| self.run_here(seed, fork, recorder, monitor));
-            };
-            system.isolate(seed, &|| rehearse(seed, fork), &mut as_silent_as_here(run));
-            if let Some(result) = result {
-                return result;
-            }
-        }
+        let profile = Profile::of(&*self.system);
+        trials::isolated(&*system, profile, (seed, fork), recorder, &|seed, fork, recorder| {
+            self.run_here(seed, fork, recorder, monitor)
+        })
     }
 
     /// Runs the scenario with the random settings that `seed` chooses, or replays its history if it has one.
     fn run_here(
         &self,
         seed: u64,
-        fork: Option<(TrueTime, u64)>,
+        fork: Fork,
         recorder: Option<&mut dyn Recorder>,
         monitor: &dyn Monitor,
     ) -> Result<Outcome, Cancelled> {
@@ -360,7 +290,8 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
         warnings.extend(warnings::clock_errors(&system));
         warnings.extend(warnings::shortened_faults(&self.scenario));
         warnings.extend(plan::unusable_kinds(&system));
-        if self.system.real_programs().is_some() && self.scenario.workload.contains_key("clients") {
+        let has_client_nodes = Profile::of(&*self.system).has_client_nodes;
+        if has_client_nodes && self.scenario.workload.contains_key("clients") {
             let mistake = Mistake::new("workload.clients", "this field has no effect on programs");
             warnings.push(mistake.with_help("set `client.count` in the file of `--programs`"));
         }
@@ -369,7 +300,7 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
         let roles = self.system.target_words();
         warnings.extend(warnings::overlapping_targets(&self.scenario, roles));
         warnings.extend(warnings::ineffective_faults(&self.scenario, roles, &|| {
-            self.reads_wall_clock()
+            trials::reads_wall_clock(&system, &|scenario, seed| self.run_variant(scenario, seed))
         }));
         warnings
     }

@@ -93,6 +93,7 @@ impl<S: System> Run<'_, S> {
         let allowance = super::allowance::<S>(self.timeline.view(&self.cluster));
         self.cluster.calm_allowance = allowance;
         self.cluster.stop_all_watching();
+        self.tell_programs_of_calm(nodes);
         self.timeline.see(&self.cluster, &Event::Calm { core: nodes });
         if !cuts.new.is_empty() {
             self.add_calm_fault(now, cuts.new);
@@ -168,9 +169,7 @@ impl RunView<'_> {
     /// Returns true if any planned fault has begun. Changes of members and commands do not count.
     pub(super) fn had_faults(&self) -> bool {
         let mut faults = self.plan.faults.iter().zip(self.fault_states);
-        faults.any(|(planned, state)| {
-            state.has_begun() && planned.change.is_none() && planned.fault.command_name().is_none()
-        })
+        faults.any(|(planned, state)| state.has_begun() && planned.action.is_harmful())
     }
 
     /// Chooses the nodes and shared disks to heal.

@@ -177,7 +177,7 @@ impl RunView<'_> {
     /// Returns the counts of the observers, the clients and the planted bug of the host, by name.
     fn all_counts(&self, observed: &Observed, seen: &mut Observations) -> BTreeMap<String, u64> {
         let mut counts = std::mem::take(&mut seen.counts);
-        if self.system.has_real_programs() {
+        if self.system.profile().waits_until_ready {
             match self.plan.starts_at {
                 Some(time) => add_count(&mut counts, Outcome::MS_UNTIL_READY, time.0 / 1_000_000),
                 None => add_count(&mut counts, Outcome::NEVER_READY, 1),

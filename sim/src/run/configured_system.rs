@@ -4,6 +4,7 @@ use super::staging::tolerance;
 use crate::check::{PlantedBug, Property};
 use crate::cluster::NodeCommand;
 use crate::scenario::{ChaosKind, Fault, Mistake, Scenario};
+use crate::system::profile::Profile;
 use crate::system::{NodeKind, Setup, SlowService, Slowness, System, Tolerance, means_processes};
 use interregnum_core::{NodeSet, Span, WallTime};
 
@@ -20,7 +21,7 @@ pub(crate) trait ConfiguredSystem {
     /// Returns the names of the counts and of the properties that the checks report.
     fn names_of_checks(&self) -> Vec<&'static str>;
     fn has_membership(&self) -> bool;
-    fn has_real_programs(&self) -> bool;
+    fn profile(&self) -> &'static Profile;
     fn means_processes(&self, role: &str) -> bool;
     fn seams(&self) -> &'static [&'static str];
     fn holds_beyond(&self, property: &Property, untolerated: &[ChaosKind]) -> bool;
@@ -95,8 +96,8 @@ impl<S: System> ConfiguredSystem for WithSetup<'_, S> {
         self.system.membership().is_some()
     }
 
-    fn has_real_programs(&self) -> bool {
-        self.system.real_programs().is_some()
+    fn profile(&self) -> &'static Profile {
+        Profile::of(self.system)
     }
 
     fn means_processes(&self, role: &str) -> bool {

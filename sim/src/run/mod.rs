@@ -5,6 +5,8 @@
 //! | `plan` | chooses everything that is decided before the run: faults, clocks, options |
 //! | `timeline` | orders events by virtual time, and decides when messages and timers are due |
 //! | `faults` | begins, aims, ends and describes the planned faults |
+//! | `programs` | tells real programs what happens, and waits until they are ready |
+//! | `trials`, `lessons` | make the runs that prepare a run, and make a refused run again |
 //! | `operator` | changes the members |
 //! | `calm_phase` | ends the faults and heals enough nodes, so that liveness can be judged |
 //! | `observers`, `service`, `slow_faults`, `latency`, `highlights`, `chronicle`, `trace`, `activities` | observe the events |
@@ -25,6 +27,7 @@ pub(crate) mod faults;
 mod highlights;
 pub mod latency;
 mod leader_counts;
+#[doc(hidden)]
 pub mod lessons;
 pub mod monitor;
 pub(crate) mod observers;
@@ -32,14 +35,17 @@ mod operator;
 pub mod outcome;
 pub mod panics;
 pub(crate) mod plan;
+pub(crate) mod programs;
 pub(crate) mod rerun;
 mod service;
 mod slow_faults;
 pub(crate) mod staging;
+#[doc(hidden)]
 pub mod stored_text;
 mod timeline;
 pub mod trace;
 pub mod traced;
+pub(crate) mod trials;
 pub mod verdict;
 mod view;
 
@@ -66,6 +72,7 @@ use crate::run::staging::StagedDeployment;
 use crate::run::timeline::{OrderedLinks, ScheduledEvent, Timeline};
 use crate::run::trace::{Recorder, Tracer};
 use crate::scenario::CalmPhase;
+use crate::system::profile::Profile;
 use crate::system::{
     ClientAction, ClientContext, RunningWorkload, Setup, Slowness, System, Workload,
 };
@@ -74,6 +81,7 @@ use configured_system::WithSetup;
 use faults::FaultState;
 use interregnum_core::{LocalTime, NodeId, NodeSet, Span};
 use operator::Operator;
+use programs::programs_of;
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
@@ -92,6 +100,8 @@ struct Run<'r, S: System> {
     setup: &'r Setup<'r, S>,
     /// The same system and setup, in the form that [`Self::view`] lends.
     configured: WithSetup<'r, S>,
+    profile: &'static Profile,
+    programs: &'r dyn RealPrograms<S::Process>,
     plan: Plan,
     cluster: Cluster<S::Process>,
     timeline: Timeline<'r, S::Process>,
@@ -114,8 +124,8 @@ struct Run<'r, S: System> {
     is_workload_running: bool,
     /// The seed that replaces `seed` at [`ScheduledEvent::Reseed`].
     later_seed: u64,
-    /// `None` unless the run saves the logs and files of real programs.
-    evidence_collector: Option<&'r dyn RealPrograms<S::Process>>,
+    /// True if the run saves the logs and files of real programs.
+    collects_evidence: bool,
 }
 
 /// Runs `setup` with `seed` until the run ends or `monitor` cancels it. If there is a `recorder`, it receives the
@@ -131,18 +141,18 @@ pub(crate) fn run<'r, S: System>(
     setup: &'r Setup<'r, S>,
     failover_time: Option<Span>,
     seed: u64,
-    fork: Option<(TrueTime, u64)>,
+    fork: trials::Fork,
     recorder: Option<&'r mut dyn Recorder>,
     monitor: &'r dyn Monitor,
 ) -> Result<Outcome, Cancelled> {
     let folder = recorder.as_ref().and_then(|recorder| recorder.evidence_folder());
-    let mut collector = None;
-    if let (Some(programs), Some(folder)) = (system.real_programs(), folder) {
-        programs.collect_evidence(folder);
+    let folder = folder.filter(|_| Profile::of(system).saves_evidence);
+    let collects_evidence = folder.is_some();
+    if let Some(folder) = folder {
+        programs_of(system).collect_evidence(folder);
         if let Some((node, at)) = recorder.as_ref().and_then(|recorder| recorder.wanted_cores()) {
-            programs.request_cores(node, at);
+            programs_of(system).request_cores(node, at);
         }
-        collector = Some(programs);
     }
     let mut run = match Run::new(system, setup, failover_time, seed, recorder, monitor) {
         Ok(run) => run,
@@ -154,7 +164,7 @@ pub(crate) fn run<'r, S: System>(
         run.later_seed = later_seed;
         run.timeline.schedule(from, ScheduledEvent::Reseed);
     }
-    run.evidence_collector = collector;
+    run.collects_evidence = collects_evidence;
     run.run_with(Run::run_events)
 }
 
@@ -213,9 +223,7 @@ fn equip<S: System>(
         cluster.program_outputs = outputs;
         cluster.program_nodes = system.program_nodes(setup);
     }
-    if let Some(programs) = system.real_programs() {
-        cluster.seam_of_fact = programs.seams_of_facts();
-    }
+    cluster.seam_of_fact = programs_of(system).seams_of_facts();
     cluster.readiness = system.readiness(setup);
     let round_trip = setup.scenario.network.delay.mean.0.times(2).max(Span::millis(1));
     cluster.connections =
@@ -258,6 +266,9 @@ impl<'r, S: System> Run<'r, S> {
         let mut observers =
             Observers::new(system.checks(setup), recorder.map(|to| Tracer::new(to, S::glance)));
         observers.service = ServiceTracker::new(Some(service_guarantee(system, setup)));
+        for (property, within) in observers.checks.iter().filter_map(|it| it.service_limit()) {
+            observers.service.add_stated_limit(property, within);
+        }
         let operator = system.membership().and_then(|_| Operator::new(scenario));
         if let Some(operator) = &operator {
             observers.service.member_sets = operator.member_sets();
@@ -281,6 +292,8 @@ impl<'r, S: System> Run<'r, S> {
             system,
             setup,
             configured,
+            profile: Profile::of(system),
+            programs: programs_of(system),
             fault_states: plan.faults.iter().map(|_| FaultState::default()).collect(),
             operator,
             plan,
@@ -295,7 +308,7 @@ impl<'r, S: System> Run<'r, S> {
             monitor,
             is_workload_running: false,
             later_seed: seed,
-            evidence_collector: None,
+            collects_evidence: false,
         })
     }
 
@@ -305,21 +318,18 @@ impl<'r, S: System> Run<'r, S> {
         run_events: impl FnOnce(&mut Self) -> Result<Observed, Cancelled>,
     ) -> Result<Outcome, Cancelled> {
         let result = catch_unwind(AssertUnwindSafe(|| run_events(&mut self)));
-        if let Some(programs) = self.evidence_collector {
-            programs.end_run(&self.cluster.disks_of_stopped_nodes());
+        if self.collects_evidence {
+            self.programs.end_run(&self.cluster.disks_of_stopped_nodes());
         }
-        if let Some(programs) = self.system.real_programs() {
-            programs.count_processor_time();
-        }
+        self.programs.count_processor_time();
         let observed = result.unwrap_or_else(|panic| Ok(self.handle_panic(panic)))?;
         Ok(self.outcome(observed))
     }
 
     /// Handles events in the order of their times until the calm phase is over, a property fails or a limit is reached.
     fn run_events(&mut self) -> Result<Observed, Cancelled> {
-        if self.system.real_programs().is_some() {
-            self.cluster.start_cluster(&mut self.timeline);
-            self.await_programs();
+        if self.profile.waits_until_ready {
+            self.start_programs();
         } else {
             self.schedule_plan();
             self.cluster.start_cluster(&mut self.timeline);
@@ -350,7 +360,9 @@ impl<'r, S: System> Run<'r, S> {
             if self.cluster.has_pending_faults() {
                 self.handle_pending_faults();
             }
-            self.grant_fault_break();
+            if self.profile.runs_commands {
+                self.grant_fault_break();
+            }
             if self.timeline.observers.service.needs_recheck() {
                 let view = self.timeline.view(&self.cluster);
                 self.timeline.observers.service.recheck_quorum(view);
@@ -359,6 +371,7 @@ impl<'r, S: System> Run<'r, S> {
         if self.timeline.observers.failure.is_none() {
             self.follow_members();
             let now = self.timeline.time();
+            self.programs.end_at(Span::nanos(now.0));
             self.timeline.observers.finish(&self.cluster, now);
         }
         Ok(match &self.timeline.observers.failure {
@@ -384,17 +397,6 @@ impl<'r, S: System> Run<'r, S> {
             }
         }
         self.timeline.schedule(self.plan.calm_at, ScheduledEvent::Calm);
-    }
-
-    /// Begins the faults and the clients if all real programs are ready, and otherwise looks again later.
-    #[cold]
-    fn await_programs(&mut self) {
-        if self.system.real_programs().is_none_or(|programs| programs.are_ready()) {
-            self.schedule_plan();
-            self.with_clients(|workload, context| workload.begin(context));
-        } else {
-            self.postpone(ScheduledEvent::AwaitPrograms);
-        }
     }
 
     #[cold]

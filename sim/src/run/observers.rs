@@ -346,6 +346,9 @@ impl<'r, M: Machine> Observers<'r, M> {
         }
         let view = View::new(cluster, now).of_answer(self.answer == Answer::Serves);
         self.service.on_call_or_answer(view, event, &mut self.report);
+        if event.kind() == EventKind::Asked {
+            self.service.judge_stated_limits(cluster, now, &mut self.report);
+        }
         if self.report.has_failed() {
             self.collect_report(now);
         }

@@ -242,7 +242,7 @@ impl<S: System> Run<'_, S> {
 
     fn complete_change(&mut self, index: u32, removed: NodeSet) {
         self.cluster.record_fault_effect(index);
-        let change = self.plan.faults[index as usize].change.as_ref();
+        let change = self.plan.faults[index as usize].change();
         // The calm phase has promised the checks that its nodes run.
         if change.is_some_and(|change| change.switch_off) && self.calm_since.is_none() {
             self.timeline.observers.is_switching_off = true;
@@ -281,8 +281,7 @@ impl RunView<'_> {
     pub(super) fn idle_changes(&self) -> Vec<Caveat> {
         let Some(operator) = self.operator else { return Vec::new() };
         let changes = (0..).zip(&self.plan.faults);
-        let changes =
-            changes.filter_map(|(index, planned)| Some((index, planned.change.as_ref()?)));
+        let changes = changes.filter_map(|(index, planned)| Some((index, planned.change()?)));
         let listed = changes.enumerate().filter(|(_, (_, change))| !change.optional);
         let idle = listed.filter_map(|(number, (index, _))| {
             let is_open = operator.requested.contains_key(&index);

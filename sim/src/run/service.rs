@@ -12,6 +12,10 @@
 //!
 //! Constant slowness is judged, too, if the system promises service under it. The limit then follows from the slowness.
 //!
+//! A test states only the time of a recovery, and computes no bound. So such a **stated limit** leaves out the first start,
+//! nodes that are not ready, and faults of clocks. It does not apply without any fault either, because healing then changes
+//! nothing, and a refusal may be the right answer.
+//!
 //! **Outages** begin when a client waits and end when a client is served. The wait for the first answer is not an
 //! outage, because the system may first have to elect a leader. Three cases are outages nevertheless: a start that
 //! takes longer than a recovery may take, one that lasts until the calm phase, and any wait after a fault has stopped a
@@ -37,6 +41,7 @@
 //! part. After the last change, the system needed 1 s, and the property compares this with the time of a recovery.
 
 use crate::check::{Failure, Property, PropertyCounts, Report, SufficientSets, View};
+use crate::cluster::Cluster;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Client, CrashCause, Event};
 use crate::run::latency::{Latency, Outage};
@@ -83,6 +88,14 @@ pub(crate) struct ServiceGuarantee<'r, M: Machine> {
     pub(crate) required_nodes: RequiredNodesOf<'r, M>,
 }
 
+/// A time within which a test requires service.
+struct StatedLimit {
+    property: &'static Property,
+    within: Span,
+    /// The time of the first call since the last service, change of the faults, or excuse.
+    waiting_since: Option<TrueTime>,
+}
+
 /// The service that one client has got.
 #[derive(Default)]
 pub(crate) struct ClientService {
@@ -109,6 +122,10 @@ pub(crate) struct ServiceTracker<'r, M: Machine> {
     pub(crate) member_sets: Vec<NodeSet>,
     /// The counts of the property that requires service. `None` if the system has no such property.
     pub(crate) counts: Option<PropertyCounts>,
+    stated_limits: Vec<StatedLimit>,
+    last_call_at: TrueTime,
+    /// The id of each current fault, with true if it hits clocks.
+    faults: LiteMap<u32, bool>,
     /// The ids of current faults whose effect is not constant, such as message loss.
     unstable_faults: BTreeSet<u32>,
     pub(crate) slow_faults: SlowFaults,
@@ -153,6 +170,9 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
             guarantee,
             member_sets: Vec::new(),
             counts: property.map(PropertyCounts::new),
+            stated_limits: Vec::new(),
+            last_call_at: TrueTime::ZERO,
+            faults: LiteMap::new_vec(),
             unstable_faults: BTreeSet::new(),
             slow_faults: SlowFaults::default(),
             late_until: TrueTime::ZERO,
@@ -175,8 +195,60 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
         }
     }
 
+    pub(crate) fn add_stated_limit(&mut self, property: &'static Property, within: Span) {
+        self.stated_limits.push(StatedLimit { property, within, waiting_since: None });
+    }
+
+    fn end_stated_waits(&mut self) {
+        for limit in &mut self.stated_limits {
+            limit.waiting_since = None;
+        }
+    }
+
+    /// Fails the run if a client has waited for longer than a stated limit.
+    pub(crate) fn judge_stated_limits(
+        &mut self,
+        cluster: &Cluster<M>,
+        now: TrueTime,
+        report: &mut Report,
+    ) {
+        if self.stated_limits.is_empty() || self.served_count == 0 {
+            return;
+        }
+        let idle_time = now.since(std::mem::replace(&mut self.last_call_at, now));
+        let has_clock_fault = self.faults.values().any(|hits_clocks| *hits_clocks);
+        if self.faults.is_empty() || has_clock_fault || cluster.has_recovering_node() {
+            return self.end_stated_waits();
+        }
+        let mut overdue = None;
+        for limit in &mut self.stated_limits {
+            if idle_time > limit.within {
+                limit.waiting_since = None;
+                continue;
+            }
+            let since = *limit.waiting_since.get_or_insert(now);
+            if now.since(since) > limit.within {
+                overdue.get_or_insert((limit.property, limit.within, since));
+            }
+        }
+        if let Some((property, within, since)) = overdue
+            && self.is_stable(View::new(cluster, now), Some(within))
+        {
+            let description = format!(
+                "no client was served since {since}, although the faults have not changed and enough nodes can serve; \
+                 the limit is {within}"
+            );
+            report.fail(Failure::new(property, description));
+        }
+    }
+
     /// Handles an event that may change nodes, links, clocks or disks.
     pub(crate) fn on_change(&mut self, now: TrueTime, event: &Event<'_, M>) {
+        if let Event::FaultBegan { index: id, kind, .. } = *event {
+            let clock_kinds = [ChaosKind::ClockRate.field(), ChaosKind::ClockStep.field()];
+            self.faults.insert(id, clock_kinds.contains(&kind));
+            self.end_stated_waits();
+        }
         match event {
             Event::FaultBegan { index: id, .. } if self.slow_faults.contains(*id) => {}
             Event::FaultBegan { index: id, kind: Members::CHANGE, .. } => {
@@ -198,6 +270,8 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
                 }
             }
             Event::FaultEnded { index: id, .. } => {
+                self.faults.remove(id);
+                self.end_stated_waits();
                 self.unstable_faults.remove(id);
                 self.slow_faults.on_end(Some(*id));
             }
@@ -309,6 +383,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
                 self.is_starting = false;
                 self.record_stable_period(view);
                 self.slow_faults.on_service();
+                self.end_stated_waits();
                 self.waiting_unchanged_since = None;
                 self.waiting_with_quorum_since = None;
             }

@@ -1,16 +1,105 @@
-//! The trial run that measures how long real servers need to replace a silent leader.
+//! The runs that the simulator makes although nobody has asked for them. Their results are never shown.
 //!
-//! That time comes from their leases and their timeouts, which the simulator cannot read. A fault must outlast it to cause an
-//! election, and a much longer fault wastes the run. The trial has a fixed seed, so it gives the same time in each replay.
+//! | run | reason | cost |
+//! | --- | --- | --- |
+//! | [trial of wall clocks](reads_wall_clock) | A listed step of a wall clock gets a warning if no process reads that clock. | 3 s of virtual time, once for such a scenario |
+//! | [trial of a failover](failover_time) | Random faults must outlast an election of real servers. | 3/8 of the time of the faults and a calm phase, once for each scenario and each role that is tried |
+//! | [rehearsal of seed 0](isolated) | Values that a tokio program sets only once must not depend on the first seed of the process. | one run for each test of tokio programs, or two if it is refused |
+//! | [rehearsal of the seed](isolated) | The first use of a `static` must not be part of a real run. The logs of `INTERREGNUM_LOG` come from such a run, too. | one run for each test of tokio programs, and one for its logs |
+//! | [further attempt](super::lessons) | A machine has learnt too late what it needed, such as the place of a spin loop. | at most eight runs, only after a refusal |
 
-use crate::run::outcome::Outcome;
+use super::WALL_CLOCK_READ;
+use super::configured_system::ConfiguredSystem;
+use super::lessons::Attempts;
+use super::monitor::Cancelled;
+use super::outcome::Outcome;
+use super::panics::{as_silent_as_here, with_silent_panics};
+use super::trace::Recorder;
+use crate::cluster::OperatingSystem;
+use crate::cluster::clock::TrueTime;
 use crate::scenario::{CalmPhase, Duration, Expectation, Fault, Scenario, Target};
+use crate::system::profile::Profile;
 use interregnum_core::Span;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::thread;
 
-pub(crate) const TRIAL_SEED: u64 = 0;
+const CLOCK_TRIAL_TIME: Span = Span::secs(3);
+const MAX_CLOCK_TRIAL_EVENTS: u64 = 100_000;
+/// The seeds are fixed, so a trial has the same result in each replay.
+const CLOCK_TRIAL_SEED: u64 = 1;
+const FAILOVER_TRIAL_SEED: u64 = 0;
+/// That of a main thread.
+const STACK_BYTES: usize = 8 << 20;
+
+/// Runs another scenario of the same system with a seed, in the present thread. Returns `None` if the scenario is not valid.
+pub(crate) type RunVariant<'r> = dyn Fn(&Scenario, u64) -> Option<Outcome> + Sync + 'r;
+
+/// A time, and the seed whose random numbers the run uses from then on.
+pub(crate) type Fork = Option<(TrueTime, u64)>;
+
+/// Runs the scenario itself with a seed, in the present thread.
+pub(crate) type RunHere<'r> =
+    dyn Fn(u64, Fork, Option<&mut dyn Recorder>) -> Result<Outcome, Cancelled> + Sync + 'r;
+
+/// Returns false if no process reads its wall clock in a short run without faults.
+pub(crate) fn reads_wall_clock(system: &dyn ConfiguredSystem, run: &RunVariant<'_>) -> bool {
+    if !system.profile().tries_wall_clocks {
+        return true;
+    }
+    let scenario = Scenario {
+        faults: Vec::new(),
+        chaos: None,
+        explore: None,
+        choices: None,
+        duration: Some(Duration(CLOCK_TRIAL_TIME)),
+        max_events: MAX_CLOCK_TRIAL_EVENTS,
+        ..system.scenario().clone()
+    };
+    match catch_unwind(AssertUnwindSafe(|| run(&scenario, CLOCK_TRIAL_SEED))) {
+        Ok(Some(outcome)) => outcome.counts.contains_key(WALL_CLOCK_READ),
+        // If a check or the workload panics here, the real run will report it.
+        Ok(None) | Err(_) => true,
+    }
+}
+
+/// Measures the time that real servers need to replace a silent leader, if all nodes are real programs and they have a role.
+///
+/// That time comes from their leases and their timeouts, which the simulator cannot read. A fault must outlast it to cause an
+/// election, and a much longer fault wastes the run.
+pub(crate) fn failover_time(system: &dyn ConfiguredSystem, run: &RunVariant<'_>) -> Option<Span> {
+    let scenario = system.scenario();
+    if system.program_nodes().len() < scenario.cluster.nodes.into() {
+        return None;
+    }
+    let kinds = system.node_kinds();
+    for role in system.target_words() {
+        if kinds.iter().all(|kind| kind.name != *role)
+            && let Some(trial) = with_paused_holder(scenario, role)
+            && let Some(outcome) = in_own_threads(&|| run(&trial, FAILOVER_TRIAL_SEED))
+            && let Some(time) = time_until_successor(&outcome, role)
+        {
+            return Some(time);
+        }
+    }
+    None
+}
+
+/// Makes each attempt at a trial in a new thread, because real programs keep the state of a run in their thread.
+fn in_own_threads(run: &(dyn Fn() -> Option<Outcome> + Sync)) -> Option<Outcome> {
+    let mut attempts = Attempts::default();
+    loop {
+        let attempt = || with_silent_panics(|| attempts.make(run));
+        let builder = thread::Builder::new().stack_size(STACK_BYTES);
+        // If the programs are refused, the real run reports it.
+        let result = thread::scope(|scope| builder.spawn_scoped(scope, attempt).ok()?.join().ok())?;
+        if let Some(outcome) = result {
+            return outcome;
+        }
+    }
+}
 
 /// Returns a scenario that only pauses a holder of this role, or `None` if `scenario` has no random faults.
-pub(crate) fn trial_of(scenario: &Scenario, role: &str) -> Option<Scenario> {
+fn with_paused_holder(scenario: &Scenario, role: &str) -> Option<Scenario> {
     let eighth = scenario.chaos.as_ref()?.lasts.0.mul_div_floor(1, 8);
     let holder = Target::Any { word: role.to_owned(), other_than: None };
     // Episodes would have no room for a longer failover.
@@ -26,7 +115,7 @@ pub(crate) fn trial_of(scenario: &Scenario, role: &str) -> Option<Scenario> {
 }
 
 /// Returns the time from the pause of a trial until the role had a new holder, if it had a single one before.
-pub(crate) fn time_in(trial: &Outcome, role: &str) -> Option<Span> {
+fn time_until_successor(trial: &Outcome, role: &str) -> Option<Span> {
     let paused_at = trial.scripted.first()?.at_ns?;
     let lane = trial.lanes.iter().find(|lane| lane.name == role)?;
     let begun = lane.terms.iter().filter(|term| term.from_ns <= paused_at);
@@ -36,4 +125,36 @@ pub(crate) fn time_in(trial: &Outcome, role: &str) -> Option<Span> {
     }
     let next = lane.terms.iter().find(|term| term.from_ns > paused_at)?;
     Some(Span::millis((next.from_ns - paused_at).div_ceil(1_000_000)))
+}
+
+/// Makes a run in the place that the operating system chooses, after the rehearsals for which it asks.
+pub(crate) fn isolated<Message>(
+    system: &dyn OperatingSystem<Message>,
+    profile: &Profile,
+    (seed, fork): (u64, Fork),
+    mut recorder: Option<&mut dyn Recorder>,
+    run_here: &RunHere<'_>,
+) -> Result<Outcome, Cancelled> {
+    let rehearse = |seed, fork| {
+        let unrecorded = || with_silent_panics(|| drop(run_here(seed, fork, None)));
+        if profile.may_be_refused {
+            // The run itself is refused again, and only that one saves the logs.
+            drop(catch_unwind(AssertUnwindSafe(unrecorded)));
+        } else {
+            unrecorded();
+        }
+    };
+    system.set_shared_values(seed, &|| rehearse(0, None));
+    let mut attempts = Attempts::default();
+    let mut result = None;
+    loop {
+        let run = || {
+            let recorder = recorder.as_mut().map(|it| &mut **it as &mut dyn Recorder);
+            result = attempts.make(|| run_here(seed, fork, recorder));
+        };
+        system.isolate(seed, &|| rehearse(seed, fork), &mut as_silent_as_here(run));
+        if let Some(result) = result {
+            return result;
+        }
+    }
 }

@@ -12,6 +12,7 @@ mod concat_names;
 mod disks_as_processes;
 mod membership;
 mod node_kind;
+pub(crate) mod profile;
 mod random_settings;
 mod retrying_clients;
 mod slowness;

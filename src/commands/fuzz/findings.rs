@@ -150,7 +150,7 @@ pub(super) fn shrink_finding(
     // The path is relative, so that the report can be moved.
     failure.set_reduced_file(&Path::new(FINDINGS_FOLDER).join(&finding.id).join(SMALLEST_FILE));
     if let Some(system) = plan.program.registry.find(&first.0.system)
-        && system.has_real_programs()
+        && system.profile().saves_evidence
     {
         let folder = finding_folder(plan, finding).join(NODES_FOLDER);
         replace_folder(folder, |to| failure.save_program_evidence(system, first.0, to))?;

@@ -22,7 +22,7 @@ pub(super) fn wanted_cores(
     system: &dyn AnySystem,
     nodes: &Nodes,
 ) -> Result<Option<(NodeId, Span)>, String> {
-    if (args.core.is_some() || args.out.is_some()) && !system.has_real_programs() {
+    if (args.core.is_some() || args.out.is_some()) && !system.profile().saves_evidence {
         return Err("`--core` and `--out` are for real programs".to_owned());
     }
     let Some(text) = &args.core else { return Ok(None) };

@@ -89,7 +89,7 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> CliRe
             Err(CliError::new(Exit::INTERRUPTED, message))
         }
         Err(panic) => {
-            let what = if program.runs_real_programs() {
+            let what = if program.may_refuse_runs() {
                 "this cannot be simulated"
             } else {
                 "internal error"
@@ -244,16 +244,16 @@ fn print_result(
             if args.quiet { "" } else { "\n" }
         ));
     }
-    if system.has_real_programs() && args.fingerprint == Some(outcome.fingerprint) {
+    let reads_host_files = system.profile().reads_host_files;
+    if reads_host_files && args.fingerprint == Some(outcome.fingerprint) {
         for line in inputs::harmless_changes(loaded, outcome.seed, outcome.fingerprint) {
             io.print_note_line(&line);
         }
     }
     match args.fingerprint.filter(|expected| *expected != outcome.fingerprint) {
         Some(expected) if !is_unrepeatable(outcome) => {
-            let causes = system
-                .has_real_programs()
-                .then(|| inputs::possible_causes(loaded, outcome.seed, expected));
+            let causes =
+                reads_host_files.then(|| inputs::possible_causes(loaded, outcome.seed, expected));
             report_difference(program, outcome, expected, causes, io)
         }
         _ => Exit::of_verdict(summary.verdict()),

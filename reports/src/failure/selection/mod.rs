@@ -9,6 +9,7 @@ mod brief;
 mod programs;
 
 pub(super) use brief::rank_briefly;
+use interregnum_sim::internal::ExplanationLimits;
 
 use super::activities::words_of;
 use super::standstill::Repetitions;
@@ -20,10 +21,10 @@ use std::cmp::Reverse;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
-const MAX_STEPS: usize = 24;
-/// The steps of programs are longer, and a hang of theirs also needs room for the waits.
-const MAX_STEPS_OF_PROGRAMS: usize = 22;
-const MAX_STEPS_OF_HANG: usize = 16;
+/// The search for near steps ends after this many.
+const MAX_CANDIDATES: usize = 2400;
+/// The most completions of the disk in a row that are followed back to the step which began them.
+const MAX_DISK_STEPS: usize = 24;
 /// A step at a greater distance is not shown, even if there is room. An eventful one may be twice as far.
 const MAX_DISTANCE: u32 = 36;
 /// The distance of one message.
@@ -33,6 +34,7 @@ const MAX_EVIDENCE: usize = 6;
 
 /// The start of the search.
 pub(super) struct Origin<'o> {
+    pub(super) limits: &'static ExplanationLimits,
     /// The steps of the evidence, and last the failing one.
     pub(super) steps: Vec<usize>,
     /// The texts whose names belong to the failure, the description first.
@@ -67,12 +69,11 @@ pub(super) fn select(steps: &Steps<'_>, origin: &Origin<'_>) -> BTreeSet<usize> 
     let mut chosen =
         BTreeSet::from_iter(bugs.min_by_key(|it| candidates.get(it).unwrap_or(&u32::MAX)));
     let required = search.required_steps_of_programs(origin);
-    let max_steps = required.len() / 2
-        + match (steps.programs.is_empty(), origin.stall) {
-            (true, _) => MAX_STEPS,
-            (false, None) => MAX_STEPS_OF_PROGRAMS,
-            (false, Some(_)) => MAX_STEPS_OF_HANG,
-        };
+    let limit = match origin.stall {
+        None => origin.limits.max_steps,
+        Some(_) => origin.limits.max_steps_of_stall,
+    };
+    let max_steps = limit + required.len() / 2;
     candidates.retain(|index, _| !required.contains(index));
     chosen.extend(required);
     while chosen.len() < max_steps {
@@ -241,7 +242,7 @@ impl<'s, 't> Search<'s, 't> {
             sources.extend(self.namesakes(names, if number == 0 { HOP / 2 } else { HOP }));
         }
         sources.extend(origin.stall.iter().flat_map(|_| self.sources_of_stall(origin)));
-        if !self.steps.programs.is_empty() {
+        if origin.limits.follows_data {
             sources.extend(self.sources_of_programs(origin));
         }
         sources
@@ -306,7 +307,7 @@ impl<'s, 't> Search<'s, 't> {
             sources.into_iter().map(|(far, step)| (Reverse(far), step)).collect();
         let mut distances = BTreeMap::new();
         while let Some((Reverse(distance), index)) = queue.pop() {
-            if distance > MAX_DISTANCE || distances.len() > 100 * MAX_STEPS {
+            if distance > MAX_DISTANCE || distances.len() > MAX_CANDIDATES {
                 break;
             }
             if let Entry::Vacant(unknown) = distances.entry(index) {
@@ -376,7 +377,7 @@ impl<'s, 't> Search<'s, 't> {
         let before_disk =
             |step: &&TraceStep<'_>| if step.kind == Kind::DiskDone { step.cause } else { None };
         let origins = std::iter::successors(Some(step), |step| Some(&all[before_disk(step)?]));
-        let origin = origins.take(MAX_STEPS).last().unwrap_or(step);
+        let origin = origins.take(MAX_DISK_STEPS).last().unwrap_or(step);
         let own = match (step.changes_state(), step.lines.len() > 1) {
             _ if step.kind == Kind::Asked && self.steps.fates.contains_key(&step.first().line) => {
                 MAX_DISTANCE

@@ -9,6 +9,7 @@ use crate::run::monitor::Monitor;
 use crate::run::outcome::{Observed, Outcome, TraceLine};
 use crate::run::trace::{Recorder, StepEnd};
 use crate::run::traced::{PowerFailure, TracedActivity, TracedEvent, TracedFault};
+use crate::system::profile::{ExplanationLimits, Profile};
 use interregnum_core::{Activity, FileActivity, Fingerprint, ProcessId, WaitingTask};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -55,12 +56,24 @@ pub struct FailureTrace {
     pub log: RunLog,
 }
 
+/// Takes the number of processes that have told activities.
+const fn limits_for(program_count: usize) -> &'static ExplanationLimits {
+    if program_count == 0 { &Profile::MACHINES.explanation } else { &Profile::PROGRAMS.explanation }
+}
+
 impl FailureTrace {
     /// Returns what the lines of a stored recording tell.
     #[must_use]
     pub fn of_stored(lines: &[TraceLine]) -> Self {
         let events = lines.iter().filter_map(TracedEvent::of_stored).collect();
         Self { lines: lines.to_vec(), events, ..Self::default() }
+    }
+
+    /// Returns the limits of an explanation. They follow from the trace, because stored results have no system.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn limits(&self) -> &'static ExplanationLimits {
+        limits_for(self.programs.len())
     }
 }
 
@@ -188,7 +201,7 @@ impl LineSelector {
     /// Returns true if a program stops, goes on or changes its role in this line.
     fn is_turning_point(&self, line: &TracedEvent) -> bool {
         use EventKind::{Booted, Crashed, Halted, Paused, Resumed};
-        if self.programs.is_empty() || line.at_ns == 0 {
+        if !limits_for(self.programs.len()).tells_all_faults || line.at_ns == 0 {
             return false;
         }
         matches!(line.kind, Booted | Crashed | Halted | Paused | Resumed)
@@ -217,8 +230,7 @@ impl Recorder for LineSelector {
         }
         let is_early = line + (self.max_last_lines() as u64) < self.expected_line_count;
         self.wants_latest = !is_early || self.evidence_times.contains(&at_ns);
-        // The log of programs covers the whole run.
-        self.wants_latest || !self.programs.is_empty()
+        self.wants_latest || limits_for(self.programs.len()).keeps_log
     }
 
     fn wants_activities(&self) -> bool {

@@ -18,15 +18,12 @@ use crate::run::monitor::Monitor;
 use crate::run::outcome::{Observed, Outcome};
 use crate::run::trace::Recorder;
 use crate::scenario::{Fault, Scenario, Seed};
+use crate::system::profile::{Opening, ReductionRules};
 
 /// The budget in events for new random faults, for the random steps, and for the rest.
 const SEARCH_EVENTS: u64 = 1_500_000;
 const STEP_EVENTS: u64 = 30_000_000;
 const FINAL_EVENTS: u64 = 4_000_000;
-/// An event of a tokio program counts as this many events of a machine.
-const EVENT_OF_PROGRAM: u64 = 24;
-/// The value of `limit_percent` for real programs, which cancel few timers. It is fixed, so that their runs can be made ahead.
-const LIMIT_PERCENT_OF_PROGRAMS: u64 = 150;
 /// The most random steps that are drawn to find the next candidates. Many steps do not apply.
 const MAX_STEPS_AHEAD: usize = 256;
 /// Most bugs need no more faults than these.
@@ -40,8 +37,6 @@ const START_EVENTS: u64 = 150;
 const CALLS_PER_RUN: u64 = 100_000;
 /// The cost of a run of real programs beside its calls.
 const START_CALLS: u64 = 10_000;
-/// The random steps in a row that may fail to gain, for real programs with few faults.
-const PATIENCE_OF_PROGRAMS: u64 = 10;
 
 fn work_of(outcome: Option<&Outcome>) -> u64 {
     let calls = outcome.and_then(|outcome| outcome.counts.get(SYSTEM_CALLS));
@@ -54,10 +49,9 @@ fn similar_cost(run: &FailingRun) -> u64 {
 }
 
 /// Returns the number of steps in a row that may fail to gain. The larger the run, the more there is to gain.
-fn patience(best: &FailingRun, system: &dyn AnySystem) -> u64 {
+fn patience(best: &FailingRun, rules: &ReductionRules) -> u64 {
     let factor = if best.size().faults > MANY_FAULTS { 8 } else { 1 };
-    factor
-        * (best.cost() / 4).min(if system.has_real_programs() { PATIENCE_OF_PROGRAMS } else { 400 })
+    factor * (best.cost() / 4).min(rules.patience)
 }
 
 /// Returns what identifies a failure, like its signature: the property, the wording, and if claims contradict the
@@ -92,6 +86,7 @@ fn limited(scenario: &Scenario, max_events: u64, limit_percent: u64) -> Scenario
 /// Runs candidates, and counts the effort.
 pub(super) struct Search<'s> {
     system: &'s dyn AnySystem,
+    rules: &'static ReductionRules,
     failed: &'s Outcome,
     monitor: &'s dyn Monitor,
     steps: Steps<'s>,
@@ -110,7 +105,7 @@ pub(super) struct Search<'s> {
     work: u64,
     /// The value of `work` at which the present phase ends, if the system limits the runs.
     work_limit: Option<u64>,
-    /// The value of `max_events` for 100 delivered events. That limit also counts others, such as cancelled timers.
+    /// The present value of [`ReductionRules::limit_percent`].
     limit_percent: u64,
     pub(super) run_count: u32,
     /// True if the search spent its budget while it still gained, or before it tried to remove each fault.
@@ -125,8 +120,10 @@ impl<'s> Search<'s> {
     ) -> Self {
         let &Reduction { system, monitor, effort, pool } = reduction;
         let max_runs = Some(system.max_repeated_runs(failed)).filter(|runs| *runs < u32::MAX);
+        let rules = &system.profile().reduction;
         Self {
             system,
+            rules,
             failed,
             monitor,
             steps: Steps::new(system, original, failed.seed),
@@ -141,7 +138,7 @@ impl<'s> Search<'s> {
             spent_events: 0,
             work: 0,
             work_limit: None,
-            limit_percent: if system.has_real_programs() { LIMIT_PERCENT_OF_PROGRAMS } else { 200 },
+            limit_percent: rules.limit_percent,
             run_count: 0,
             is_cut_short: false,
         }
@@ -149,8 +146,7 @@ impl<'s> Search<'s> {
 
     /// Returns the events that a phase may spend, given its budget for machines at the default effort.
     fn budget(&self, events: u64) -> u64 {
-        let is_tokio = self.system.has_operating_system() && self.max_runs.is_none();
-        self.effort.of(events) / if is_tokio { EVENT_OF_PROGRAM } else { 1 }
+        self.effort.of(events) / self.rules.event_cost
     }
 
     fn spend(&mut self, events: u64) {
@@ -181,20 +177,7 @@ impl<'s> Search<'s> {
         let max_runs = self.max_runs;
         let max_work = max_runs.map(|runs| u64::from(runs) * CALLS_PER_RUN);
         self.work_limit = max_work.map(|work| work * 5 / 6);
-        let mut start = first.clone();
-        if self.system.has_real_programs() {
-            self.events_left = self.budget(STEP_EVENTS);
-            start = self.drop_faults_of_programs(start);
-        } else {
-            if self.system.has_operating_system() {
-                start = self.cut_ends(start);
-            }
-            start = if max_runs.is_some() {
-                self.drop_faults(start, &|it| it)
-            } else {
-                self.search_again(start)
-            };
-        }
+        let start = self.open(first.clone());
         let (mut best, mut similar) = self.take_steps(start);
         self.stays_small = true;
         if is_larger(&best.outcome, self.failed) {
@@ -210,16 +193,14 @@ impl<'s> Search<'s> {
         let max_cost = similar_cost(&best).min(Size { events, ..best.size() }.cost());
         similar.retain(|run| run.cost() <= max_cost && run.size().faults <= best.size().faults);
         let best = self.most_often_failing(best, similar);
-        let best = self.simplify(best, max_cost);
+        let mut best = self.simplify(best, max_cost);
         let loses_power = |fault: &Fault| fault.power_loss.is_some() || fault.torn_write.is_some();
-        if !self.system.has_real_programs() {
+        if self.rules.shrinks_losses && best.scenario.faults.iter().any(loses_power) {
+            best = shrink_losses(self, best);
+        }
+        if self.rules.confirms_candidates {
             return Some(best);
         }
-        let best = if best.scenario.faults.iter().any(loses_power) {
-            shrink_losses(self, best)
-        } else {
-            best
-        };
         // The candidates were not confirmed on the way.
         let named = with_host_names(&best.scenario, &self.system.node_kinds());
         for scenario in named.into_iter().chain([best.scenario.clone()]) {
@@ -228,6 +209,23 @@ impl<'s> Search<'s> {
             }
         }
         Some(if self.monitor.is_cancelled() { best } else { first })
+    }
+
+    /// Makes the first phase.
+    fn open(&mut self, mut start: FailingRun) -> FailingRun {
+        match self.rules.opening {
+            Opening::KeepBeginning => {
+                self.events_left = self.budget(STEP_EVENTS);
+                return self.drop_faults_of_programs(start);
+            }
+            Opening::CutEnds => start = self.cut_ends(start),
+            Opening::OtherFaults => {}
+        }
+        if self.max_runs.is_some() {
+            self.drop_faults(start, &|it| it)
+        } else {
+            self.search_again(start)
+        }
     }
 
     /// Runs a scenario with the seed of `like`, whatever the budget. Returns its outcome if it fails like the original.
@@ -359,7 +357,7 @@ impl<'s> Search<'s> {
         let mut cost_at_gain = best.cost();
         let mut runs_at_gain = self.run_count;
         let mut idle_steps = 0;
-        while idle_steps < self.effort.of(patience(&best, self.system)) {
+        while idle_steps < self.effort.of(patience(&best, self.rules)) {
             if self.is_over() {
                 self.is_cut_short = self.run_count - runs_at_gain < GAINING_RUNS
                     || best.size().faults > MANY_FAULTS;
@@ -478,10 +476,9 @@ impl<'s> Search<'s> {
         let is_small =
             |outcome: &Outcome| Size::of(&candidate, outcome).is_within(max_cost, original);
         let outcome = self.find_failure(&candidate, max_events, &seeds, is_small)?;
-        if !self.system.has_real_programs() {
+        if self.rules.confirms_candidates {
             return self.confirm(candidate, &outcome);
         }
-        // A second run would wait out the whole recovery again.
         let mut scenario = candidate;
         self.steps.end_at_failure(&mut scenario, &outcome);
         Some(self.keep(FailingRun { scenario, outcome }))
@@ -535,9 +532,7 @@ impl<'s> Search<'s> {
             let events = outcome.as_ref().map_or(limited.max_events, |outcome| outcome.events);
             self.spend(events + START_EVENTS + 10 * fault_count);
             let outcome = outcome?;
-            if matches!(outcome.observed, Observed::Inconclusive(_))
-                && !self.system.has_real_programs()
-            {
+            if matches!(outcome.observed, Observed::Inconclusive(_)) && self.rules.adapts_limit {
                 let needed = limited.max_events.saturating_mul(120) / events.max(1);
                 self.limit_percent = (7 * self.limit_percent + needed.min(1000)) / 8;
             }

@@ -35,8 +35,7 @@ impl<'s> Steps<'s> {
             rng: SeededRng::new(seed, RandomSource::Plan),
             default_workload: fields
                 .filter(|(name, _)| !original.workload.contains_key(*name))
-                // The file of the programs counts their clients.
-                .filter(|(name, _)| *name != "clients" || !system.has_real_programs())
+                .filter(|(name, _)| *name != "clients" || !system.profile().has_client_nodes)
                 .map(|(name, field)| (name.clone(), field["default"].clone()))
                 .collect(),
             original,

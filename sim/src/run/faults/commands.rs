@@ -1,26 +1,23 @@
 //! Starts the commands of users, and gives them the breaks between faults for which they ask.
 
 use crate::run::Run;
-use crate::scenario::{Fault, Target};
+use crate::scenario::Target;
 use crate::system::System;
 use interregnum_core::{NodeSet, ProcessId};
 
 impl<S: System> Run<'_, S> {
-    /// Starts the command of a fault on one of its targets that has it and runs.
-    pub(super) fn start_command(&mut self, fault_index: u32, fault: &Fault) {
+    /// Starts a command on one of the targets that has it and runs.
+    pub(super) fn start_command(&mut self, fault_index: u32, name: &str, target: &Target) {
         let commands = self.system.commands(self.setup);
-        let Some(command) = commands.iter().find(|it| Some(it.name) == fault.command_name()) else {
-            return;
-        };
+        let Some(command) = commands.iter().find(|it| it.name == name) else { return };
         let mut rng = self.fault_rng(fault_index);
-        let target = fault.targets().first().copied().unwrap_or(&Target::All);
         let nodes = self.view().resolve(target, &mut rng).nodes.intersection(command.nodes);
         let mut running = Vec::new();
         for node in nodes.iter() {
             let index = self.cluster.process_index(ProcessId::main(node));
             running.extend(index.filter(|index| self.cluster.process_at(*index).is_up));
         }
-        let message = self.system.real_programs().and_then(|it| it.command(command.name));
+        let message = self.programs.command(command.name);
         let Some((&index, message)) = rng.choose(&running).zip(message) else {
             self.fault_states[fault_index as usize].has_no_target = true;
             return;
@@ -33,14 +30,13 @@ impl<S: System> Run<'_, S> {
 
     /// Ends all faults if a command has asked for a break. No other fault begins during it.
     pub(in crate::run) fn grant_fault_break(&mut self) {
-        let Some(length) = self.system.real_programs().and_then(|it| it.take_fault_break()) else {
+        let Some(length) = self.programs.take_fault_break() else {
             return;
         };
         let now = self.timeline.time();
         self.fault_break_ends_at = self.fault_break_ends_at.max(now.after(length));
         for fault_index in self.view().order_of_faults() {
-            let planned = &self.plan.faults[fault_index as usize];
-            if planned.change.is_some() || planned.fault.command_name().is_some() {
+            if !self.plan.faults[fault_index as usize].action.is_harmful() {
                 continue;
             }
             let state = &mut self.fault_states[fault_index as usize];

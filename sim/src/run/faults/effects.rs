@@ -10,8 +10,10 @@ use crate::cluster::{
     PlannedInterruption, RecordSelector, SlotDefect, remove_first,
 };
 use crate::run::Run;
-use crate::run::timeline::{DiskEffect, DiskFault, LinkEffect, LinkFault, ResolvedFilter};
-use crate::scenario::{DamagedRecords, FaultKind, FaultyDisks, NamedKind, Ratio, Target};
+use crate::run::plan::FaultAction;
+use crate::run::timeline::{DiskEffect, DiskFault, LinkEffect, LinkFault, ResolvedFilter, Rests};
+use crate::run::view::RunView;
+use crate::scenario::{DamagedRecords, FaultKind, FaultyDisks, Ratio, Target};
 use crate::system::System;
 use interregnum_core::NodeSet;
 
@@ -25,11 +27,27 @@ pub(super) struct Onset<'f> {
 
 impl<S: System> Run<'_, S> {
     /// Applies the effect of a fault.
-    pub(super) fn apply(&mut self, onset: Onset<'_>) {
+    pub(super) fn apply(&mut self, action: &FaultAction, onset: Onset<'_>) {
+        match *action {
+            FaultAction::Basic => self.apply_basic(onset),
+            FaultAction::Sigterm => self.send_sigterm(&onset),
+            FaultAction::ThreadRests => self.let_threads_rest(onset),
+            FaultAction::Socket(ratio) | FaultAction::Store(ratio) => {
+                self.add_link_fault(onset, LinkEffect::Asked(ratio))
+            }
+            FaultAction::OldReplies(ratio) => self.keep_replies(onset, ratio, false),
+            // The first request of the same class may come too early.
+            FaultAction::WithheldReplies => self.keep_replies(onset, Ratio::ppm(700_000), true),
+            FaultAction::Change(_) | FaultAction::Command(_) => {
+                unreachable!("changes and commands choose their own nodes")
+            }
+        }
+    }
+
+    fn apply_basic(&mut self, onset: Onset<'_>) {
         use FaultKind::*;
         let ends_at = self.end_of(onset.fault_index);
         let delay = DelayDistribution::new;
-        let named_kind = self.plan.faults[onset.fault_index as usize].fault.named_kind();
         match onset.kind {
             Crash(_) => self.stop_processes(onset, Interruption::Crash),
             Pause(pause) if pause.clock_stops => self.suspend(onset.fault_index, onset.affected),
@@ -39,11 +57,6 @@ impl<S: System> Run<'_, S> {
                 self.stop_processes(onset, Interruption::Power);
             }
             Partition(_) => self.cut_links(onset),
-            Loss(_) if named_kind == Some(NamedKind::SignalTerm) => self.send_sigterm(&onset),
-            Loss(_) if named_kind == Some(NamedKind::ThreadRests) => {
-                let seed = onset.rng.clone().word();
-                self.add_link_fault(onset, LinkEffect::ThreadRests(seed, ends_at))
-            }
             Loss(share) => self.add_link_fault(onset, LinkEffect::Loss(share.ratio)),
             Duplication(share) => self.add_link_fault(onset, LinkEffect::Duplication(share.ratio)),
             Delay(slow) => self.add_link_fault(onset, LinkEffect::Delay(delay(&slow.extra))),
@@ -129,15 +142,20 @@ impl<S: System> Run<'_, S> {
 
     /// Asks the real programs among the targets to stop.
     fn send_sigterm(&mut self, onset: &Onset<'_>) {
-        let Some(programs) = self.system.real_programs() else { return };
         let nodes = self.system.program_nodes(self.setup);
         let fault = onset.fault_index;
         for &index in &onset.affected.process_indices {
             let node = self.cluster.process_at(index).id.node;
             if nodes.contains(node) && !self.cluster.spares(node, fault, Interruption::Crash) {
-                self.cluster.ask_to_stop(index, fault, programs.sigterm(), &mut self.timeline);
+                self.cluster.ask_to_stop(index, fault, self.programs.sigterm(), &mut self.timeline);
             }
         }
+    }
+
+    fn let_threads_rest(&mut self, Onset { fault_index, affected, mut rng, .. }: Onset<'_>) {
+        let until = self.end_of(fault_index);
+        let rests = Rests { fault_index, nodes: affected.nodes, seed: rng.word(), until };
+        self.timeline.rests.push(rests);
     }
 
     /// Suspends whole nodes, including their clocks.
@@ -169,44 +187,30 @@ impl<S: System> Run<'_, S> {
 
     /// Adds a fault that changes messages on their way, such as loss or delay. If it has `per_message`, its nodes also
     /// need that time for each message and call.
-    fn add_link_fault(&mut self, onset: Onset<'_>, effect: LinkEffect) {
-        let Onset { fault_index, kind, affected, mut rng } = onset;
+    fn add_link_fault(&mut self, mut onset: Onset<'_>, effect: LinkEffect) {
+        let fault_index = onset.fault_index;
         if let Some(per_message) = self.plan.faults[fault_index as usize].fault.per_message {
             let period = (self.timeline.time(), self.end_of(fault_index));
-            for node in affected.nodes.iter() {
+            for node in onset.affected.nodes.iter() {
                 self.cluster.add_load(node, fault_index, per_message.0, period);
             }
         }
-        let only = kind.message_filter().cloned().unwrap_or_default();
-        let filter = ResolvedFilter {
-            ends: affected.ends(),
-            peers: only.peer.map(|target| self.view().resolve(&target, &mut rng).ends()),
-            is_one_way: false,
-            message_class: only.class,
-            link_kind: only.links,
-        };
-        let named_kind = self.plan.faults[fault_index as usize].fault.named_kind();
-        let (withholds, ratio) = match (named_kind, effect) {
-            (Some(NamedKind::OldReplies), LinkEffect::Duplication(ratio)) => (false, ratio),
-            // The first request of the same class may come too early.
-            (Some(NamedKind::WithheldReplies), LinkEffect::Clog(_)) => (true, Ratio::ppm(700_000)),
-            _ => {
-                return self.timeline.link_faults.push_back(LinkFault {
-                    fault_index,
-                    filter,
-                    effect,
-                    rng,
-                });
-            }
-        };
+        let filter = self.view().resolve_filter(&mut onset);
+        let fault = LinkFault { fault_index, filter, effect, rng: onset.rng };
+        self.timeline.link_faults.push_back(fault);
+    }
+
+    /// Lets links keep the replies to the targets for their later requests.
+    fn keep_replies(&mut self, mut onset: Onset<'_>, ratio: Ratio, withholds: bool) {
+        let peers = self.view().resolve_filter(&mut onset).peers;
         self.cluster.keep_old_replies(OldRepliesFault {
-            fault: fault_index,
-            receivers: affected.nodes,
-            senders: filter.peers.map_or(self.cluster.computers(), |peers| peers.nodes),
+            fault: onset.fault_index,
+            receivers: onset.affected.nodes,
+            senders: peers.map_or(self.cluster.computers(), |peers| peers.nodes),
             withholds,
             ratio,
             silence: self.plan.network.delay.longest().times(4),
-            rng,
+            rng: onset.rng,
         });
     }
 
@@ -284,6 +288,20 @@ impl<S: System> Run<'_, S> {
         self.cluster.release_delayed(DelaySelector::HangingDuring(fault_index), &mut self.timeline);
         for process_index in self.view().whole_nodes(nodes).process_indices {
             self.cluster.restart_after_repair(process_index, &mut self.timeline);
+        }
+    }
+}
+
+impl RunView<'_> {
+    /// Returns the links and the messages that a fault hits.
+    fn resolve_filter(&self, onset: &mut Onset<'_>) -> ResolvedFilter {
+        let only = onset.kind.message_filter().cloned().unwrap_or_default();
+        ResolvedFilter {
+            ends: onset.affected.ends(),
+            peers: only.peer.map(|target| self.resolve(&target, &mut onset.rng).ends()),
+            is_one_way: false,
+            message_class: only.class,
+            link_kind: only.links,
         }
     }
 }

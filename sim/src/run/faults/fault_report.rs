@@ -71,7 +71,7 @@ impl FaultReport<'_> {
                 ended_at_ns: state.ended_at.map(|at| at.0),
                 nodes: state.affected.nodes,
                 fault: (*planned.fault).clone(),
-                change: planned.change.clone(),
+                change: planned.change().cloned(),
                 has_effect: effects.count > 0,
                 whom: (self.describe)(&state.affected),
             })
@@ -122,7 +122,7 @@ impl FaultReport<'_> {
         let idle = idle.filter_map(|((planned, state), effects)| {
             let index = planned.file_index?;
             let at = starts_at.after(planned.fault.at.0);
-            let reason = explain(&planned.fault, state, effects.miss, at >= end);
+            let reason = explain(planned, state, effects.miss, at >= end);
             Some((
                 index,
                 Caveat { at_ns: at.0, ..Untested::Fault { index, reason: &reason }.caveat() },
@@ -136,9 +136,9 @@ impl FaultReport<'_> {
         let counts_no_commands = scenario.random_kinds() != Some(vec![AnyKind::Command]);
         let mut random = self.plan.faults.iter().zip(self.effects).skip(scenario.faults.len());
         random.any(|(planned, effects)| {
-            let is_listed = planned.change.as_ref().is_some_and(|change| !change.optional);
+            let is_listed = planned.change().is_some_and(|change| !change.optional);
             // Commands are the load of a test, unless it asks for nothing else.
-            let is_load = counts_no_commands && planned.fault.command_name().is_some();
+            let is_load = counts_no_commands && planned.action.is_command();
             planned.id != CALM_FAULT && !is_listed && !is_load && effects.count > 0
         })
     }

@@ -2,18 +2,20 @@
 
 use super::FaultState;
 use crate::cluster::Miss;
+use crate::run::plan::PlannedFault;
 use crate::run::stored_text::AFTER_THE_END;
-use crate::scenario::{Fault, FaultFamily, FaultKind, NamedKind};
+use crate::scenario::{FaultFamily, FaultKind, NamedKind};
 
 const HAD_STOPPED: &str = "its target had already stopped";
 
 /// Returns the reason that a run recorded for a fault without an effect.
 pub(super) fn explain(
-    fault: &Fault,
+    planned: &PlannedFault,
     state: &FaultState,
     miss: Option<Miss>,
     is_after_end: bool,
 ) -> String {
+    let fault = &planned.fault;
     let begun_kind = if state.has_begun() { fault.fault_kind() } else { None };
     let reason = match (begun_kind, &fault.when) {
         (Some(_), _)
@@ -48,7 +50,7 @@ pub(super) fn explain(
             let times = if when.nth > 1 { format!(" {} times", when.nth) } else { String::new() };
             return format!("`{}` was not reached{times} while the fault waited", when.seam);
         }
-        _ if fault.command_name().is_some() => "no running node of its target has the command",
+        _ if planned.action.is_command() => "no running node of its target has the command",
         _ if fault.partition.is_some() => "its targets gave no link to cut",
         _ => "no node matched its target",
     };

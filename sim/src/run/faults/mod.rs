@@ -33,11 +33,10 @@ use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::cluster::{
     ANY_WRITE, Interruption, Miss, ReachedSeam, Scheduler as _, SeamWatch, single_links,
 };
-use crate::run::plan::PlannedFault;
+use crate::run::plan::{FaultAction, PlannedFault};
 use crate::run::timeline::ScheduledEvent;
 use crate::scenario::{
-    ChaosKind, Fault, FaultKind, Members, NamedKind, PathPattern, START_SEAM, SeamTrigger, Target,
-    WRITE_SEAM,
+    ChaosKind, Fault, FaultKind, Members, PathPattern, START_SEAM, SeamTrigger, Target, WRITE_SEAM,
 };
 use crate::system::System;
 use effects::Onset;
@@ -81,23 +80,23 @@ impl<S: System> Run<'_, S> {
         if self.calm_since.is_some() {
             return;
         }
-        let PlannedFault { fault, change, .. } = self.plan.faults[fault_index as usize].clone();
-        if self.timeline.time() < self.fault_break_ends_at && fault.command_name().is_none() {
+        let PlannedFault { fault, action, .. } = self.plan.faults[fault_index as usize].clone();
+        if self.timeline.time() < self.fault_break_ends_at && !action.is_command() {
             return;
         }
-        match (change, &fault.when) {
-            (Some(change), _) => self.begin_change(fault_index, &change),
-            (None, None) => self.trigger(fault_index),
-            (None, Some(when)) => self.await_seam(fault_index, &fault, when),
+        match (action, &fault.when) {
+            (FaultAction::Change(change), _) => self.begin_change(fault_index, &change),
+            (_, None) => self.trigger(fault_index),
+            (_, Some(when)) => self.await_seam(fault_index, &fault, when),
         }
     }
 
     /// Resolves the target of a fault and begins it. If no node or process matches, nothing happens.
     pub(super) fn trigger(&mut self, fault_index: u32) {
-        let fault = Arc::clone(&self.plan.faults[fault_index as usize].fault);
+        let PlannedFault { fault, action, .. } = self.plan.faults[fault_index as usize].clone();
         let Some(kind) = fault.fault_kind() else { return };
-        if fault.named_kind() == Some(NamedKind::Command) {
-            return self.start_command(fault_index, &fault);
+        if let FaultAction::Command(name) = &action {
+            return self.start_command(fault_index, name, kind.target().unwrap_or(&Target::All));
         }
         let mut rng = self.fault_rng(fault_index);
         let affected = self.view().resolve_targets_of(kind, &mut rng);
@@ -107,7 +106,7 @@ impl<S: System> Run<'_, S> {
                 self.cluster.record_miss(fault_index, miss);
             }
             self.record_start(fault_index, &affected);
-            self.apply(Onset { fault_index, kind, affected: &affected, rng });
+            self.apply(&action, Onset { fault_index, kind, affected: &affected, rng });
             self.show_links();
         }
     }
@@ -130,7 +129,7 @@ impl<S: System> Run<'_, S> {
         let kind = kind_in_events(planned, affected);
         let began = Event::FaultBegan { index: planned.id, kind, nodes: affected.nodes };
         self.timeline.observers.fault_name =
-            planned.change.is_none().then(|| planned.fault.label());
+            planned.change().is_none().then(|| planned.fault.label());
         self.timeline.observers.service.slow_faults.on_begin(planned);
         self.timeline.see(&self.cluster, &began);
         if let Some(ends_at) = ends_at {
@@ -147,7 +146,7 @@ impl<S: System> Run<'_, S> {
         let kind = kind_in_events(planned, &state.affected);
         let ended = Event::FaultEnded { index: planned.id, kind };
         self.timeline.observers.fault_name =
-            planned.change.is_none().then(|| planned.fault.label());
+            planned.change().is_none().then(|| planned.fault.label());
         self.timeline.see(&self.cluster, &ended);
     }
 
@@ -240,6 +239,7 @@ impl<S: System> Run<'_, S> {
         self.cluster.end_load(Some(fault_index));
         self.cluster.end_old_replies(Some(fault_index), &mut self.timeline);
         self.timeline.link_faults.retain(|fault| fault.fault_index != fault_index);
+        self.timeline.rests.retain(|rests| rests.fault_index != fault_index);
         for node in affected.nodes.iter() {
             self.cluster.release_disk(node, fault_index);
             self.cluster.restore_clock(node, fault_index, &mut self.timeline);
@@ -264,7 +264,7 @@ impl RunView<'_> {
         fault.at.0 == Span::ZERO
             && fault.when.as_ref().is_some_and(|when| when.seam == SeamTrigger::FIRST_START)
             && !self.system.seams().contains(&SeamTrigger::FIRST_START)
-            && !self.system.has_real_programs()
+            && !self.system.profile().waits_until_ready
     }
 
     fn awaits_change(&self, fault: &Fault) -> bool {
@@ -316,7 +316,7 @@ impl RunView<'_> {
     pub(super) fn order_of_faults(&self) -> Vec<u32> {
         // A fault can wait for a change that has the same time, or aim at its nodes.
         let mut faults = Vec::from_iter((0..=u32::MAX).zip(&self.plan.faults));
-        faults.sort_by_key(|(_, it)| (!self.awaits_change(&it.fault), it.change.is_none()));
+        faults.sort_by_key(|(_, it)| (!self.awaits_change(&it.fault), it.change().is_none()));
         faults.into_iter().map(|(fault_index, _)| fault_index).collect()
     }
 }
@@ -324,13 +324,13 @@ impl RunView<'_> {
 /// Returns the kind of a fault for checks. They may assume that calls and replies pass a `partition`, so one that cuts links of
 /// clients is a `loss` to them.
 fn kind_in_events(planned: &PlannedFault, affected: &ResolvedTarget) -> &'static str {
-    match planned.change {
-        Some(_) => Members::CHANGE,
-        None if planned.fault.named_kind().is_some_and(NamedKind::belongs_to_carrier) => {
-            planned.fault.kind_name()
-        }
-        None if affected.cut_client_links.is_empty() => planned.fault.label(),
-        None => ChaosKind::Loss.field(),
+    use FaultAction::*;
+    match planned.action {
+        Change(_) => Members::CHANGE,
+        // Fingerprints depend on the names of their carriers.
+        Store(_) | OldReplies(_) | WithheldReplies => planned.fault.kind_name(),
+        Basic if !affected.cut_client_links.is_empty() => ChaosKind::Loss.field(),
+        Basic | Command(_) | Sigterm | ThreadRests | Socket(_) => planned.fault.label(),
     }
 }
 

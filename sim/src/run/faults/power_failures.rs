@@ -77,14 +77,10 @@ impl<S: System> Run<'_, S> {
         keep: Ratio,
         rng: &mut SeededRng,
     ) -> bool {
-        let mut before = None;
-        if let Some(programs) = self.system.real_programs() {
-            let writes = programs.take_cached_writes(node);
-            self.cluster.add_cached_writes(node, writes, &mut self.timeline);
-            if self.timeline.is_traced() {
-                before = Some(self.cluster.readable_image(node));
-            }
-        }
+        let writes = self.programs.take_cached_writes(node);
+        self.cluster.add_cached_writes(node, writes, &mut self.timeline);
+        let tells_losses = self.profile.tracks_files && self.timeline.is_traced();
+        let before = tells_losses.then(|| self.cluster.readable_image(node));
         let fault = &self.plan.faults[fault_index as usize].fault;
         let records = self.cluster.unsynced_file_records(node);
         let lost = choose_lost_changes(fault, node, &records, keep, rng.word());
@@ -108,11 +104,10 @@ impl<S: System> Run<'_, S> {
         before: &DiskImage<<S::Process as Machine>::Record>,
         mut lost_changes: Vec<LostChange>,
     ) {
-        let Some(programs) = self.system.real_programs() else { return };
         let now = self.timeline.time();
         let at = Span::nanos(now.0);
         let losses =
-            programs.see_power_failure(node, at, before, &self.cluster.readable_image(node));
+            self.programs.see_power_failure(node, at, before, &self.cluster.readable_image(node));
         lost_changes.sort();
         let failure = PowerFailure { at_ns: now.0, node, losses, fault_index, lost_changes };
         if let Some(tracer) = &mut self.timeline.observers.tracer

@@ -54,7 +54,7 @@ impl RunView<'_> {
             let clients = Vec::from_iter(exists.then_some(Client(number)));
             return ResolvedTarget { clients, ..ResolvedTarget::default() };
         }
-        if self.system.has_real_programs()
+        if self.system.profile().tracks_files
             && let Some(files) = FileTarget::of(target)
         {
             return self.resolve_excluding(&files.on, excluded, rng);

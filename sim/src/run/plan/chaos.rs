@@ -65,8 +65,7 @@ pub(super) fn random_faults(
     // They also look for the quorums among computers, so they find less where shared disks form them.
     let dense_share = match cluster.has_shared_disks {
         true => 2 * THIRD_PPM,
-        // A cluster of real servers hardly works in a dense run.
-        false if cluster.program_nodes.len() >= 3 => THIRD_PPM / 2,
+        false if cluster.servers.len() >= 3 => cluster.odds.dense_ppm,
         false => THIRD_PPM,
     };
     let is_dense = plan_rng.chance(Ratio::ppm(dense_share)) || !suits_episodes;
@@ -85,7 +84,7 @@ pub(super) fn random_faults(
         generated.options.push(("episodes".to_owned(), description));
         generated.faults.extend(faults);
     }
-    let file_rng = SeededRng::new(seed, RandomSource::Chaos(u8::MAX - 1));
+    let file_rng = SeededRng::new(seed, RandomSource::FILE_FAULTS);
     let aimed_at_files = episodes::files::random_faults(cluster, file_rng);
     if cluster.node_count == 1 && !aimed_at_files.is_empty() && plan_rng.chance(Ratio::ppm(500_000))
     {
@@ -95,7 +94,7 @@ pub(super) fn random_faults(
         generated.options = vec![("faults".to_owned(), "only those that aim at files".to_owned())];
     }
     generated.faults.extend(aimed_at_files);
-    let service_rng = SeededRng::new(seed, RandomSource::Chaos(u8::MAX));
+    let service_rng = SeededRng::new(seed, RandomSource::NAMED_FAULTS);
     generated.faults.extend(episodes::services::random_faults(cluster, service_rng));
     if cluster.allows(ChaosKind::HungDisk) && plan_rng.chance(Ratio::ppm(250_000)) {
         generated.add_hung_disks(cluster, seed);
@@ -115,11 +114,11 @@ pub(super) fn random_faults(
     generated
         .untolerated_kinds
         .extend(kinds.filter(|kind| is_untolerated(*kind, chaos.limits, &cluster.tolerance)));
-    if cluster.has_programs() && (cluster.has_calls || !cluster.commands.is_empty()) {
+    if cluster.odds.warm_up_ppm > 0 && (cluster.has_calls || !cluster.commands.is_empty()) {
         generated.add_warm_up(cluster, seed);
     }
     if cluster.allows_named(NamedKind::Command) {
-        let rng = SeededRng::new(seed, RandomSource::Chaos(u8::MAX - 4));
+        let rng = SeededRng::new(seed, RandomSource::COMMANDS);
         generated.faults.extend(commands::random_starts(cluster, rng));
     }
     generated.faults.sort_by_key(|fault| fault.at);
@@ -180,11 +179,11 @@ impl RandomFaults {
 
     /// Adds rests of threads to two runs in three. A race needs a cluster that works, so some of these runs lose most other faults.
     fn add_rests(&mut self, cluster: &ClusterInfo<'_>, seed: u64) {
-        let mut rng = SeededRng::new(seed, RandomSource::Chaos(u8::MAX - 2));
+        let mut rng = SeededRng::new(seed, RandomSource::RESTS);
         if !cluster.kinds.is_empty() && rng.chance(Ratio::ppm(THIRD_PPM)) {
             return;
         }
-        if cluster.program_nodes.len() > 1 && rng.chance(Ratio::ppm(450_000)) {
+        if cluster.servers.len() > 1 && rng.chance(Ratio::ppm(450_000)) {
             self.faults.retain(|_| rng.chance(Ratio::ppm(100_000)));
             self.options.push(("faults beside rests".to_owned(), "only a tenth".to_owned()));
         }
@@ -192,20 +191,21 @@ impl RandomFaults {
     }
 
     fn spare_clients(&mut self, cluster: &ClusterInfo<'_>, seed: u64) {
-        let mut rng = SeededRng::new(seed, RandomSource::Chaos(u8::MAX - 5));
+        let mut rng = SeededRng::new(seed, RandomSource::SPARED_CLIENTS);
         // Beside a single server, the client may be the subject of the test, such as an embedded database.
-        let share = if cluster.program_nodes.len() > 1 { 875_000 } else { 250_000 };
+        let share = if cluster.servers.len() > 1 { 875_000 } else { 250_000 };
         if rng.chance(Ratio::ppm(share)) {
-            spared_clients::stop_only(cluster.program_nodes, &mut self.faults, &mut rng);
+            spared_clients::stop_only(cluster.servers, &mut self.faults, &mut rng);
             self.options.push(("crashes of clients".to_owned(), "off".to_owned()));
         }
     }
 
-    /// Delays the faults of most runs. A real server is often ready before its first election, and faults need data to destroy.
+    /// Delays the faults of most runs.
     fn add_warm_up(&mut self, cluster: &ClusterInfo<'_>, seed: u64) {
-        let mut rng = SeededRng::new(seed, RandomSource::Chaos(u8::MAX - 3));
+        let mut rng = SeededRng::new(seed, RandomSource::WARM_UP);
         let length = cluster.chaos_length;
-        if rng.chance(Ratio::ppm(150_000)) && !cluster.needs_warm_up {
+        let skipped_share = Ratio::ppm(1_000_000 - cluster.odds.warm_up_ppm);
+        if rng.chance(skipped_share) && !cluster.needs_warm_up {
             return;
         }
         let delay = rng.between(length.mul_div_floor(1, 20), length.mul_div_floor(1, 8));
@@ -284,7 +284,7 @@ impl RandomFaults {
         cluster: &ClusterInfo<'_>,
         seed: u64,
     ) {
-        let mut rng = SeededRng::new(seed, RandomSource::Chaos(u8::MAX - 6));
+        let mut rng = SeededRng::new(seed, RandomSource::SLOW_PERIOD);
         let Some(slow) = SlowPeriod::random(system, cluster, &mut rng) else { return };
         let Some(period) = StablePeriod::random_time(cluster.chaos_length, slow.length, &mut rng)
         else {

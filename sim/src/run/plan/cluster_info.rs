@@ -7,6 +7,7 @@ use crate::scenario::{
     AnyKind, Chaos, ChaosKind, ChaosLimits, ChaosSettings, Fault, Members, MessageFilter, Mistake,
     NamedKind, START_SEAM, SeamTrigger, Target, seams_with,
 };
+use crate::system::profile::{PlanOdds, Profile};
 use crate::system::{NodeKind, Tolerance};
 use interregnum_core::{NodeSet, Span};
 use std::collections::BTreeMap;
@@ -44,7 +45,8 @@ pub(super) struct ClusterInfo<'s> {
     /// True if only the requested named kinds are drawn, and none together with its carrier.
     pub(super) has_exact_kinds: bool,
     /// The nodes that run real programs, without those of clients and of commands.
-    pub(super) program_nodes: NodeSet,
+    pub(super) servers: NodeSet,
+    pub(super) odds: &'static PlanOdds,
     /// True if the clients are programs, and the workload does not test their death.
     pub(super) may_spare_clients: bool,
     pub(super) needs_warm_up: bool,
@@ -102,16 +104,16 @@ impl<'s> ClusterInfo<'s> {
         let has_exact_kinds = scenario.has_exact_kinds() || !requested_kinds.is_empty();
         requested_kinds.sort_unstable();
         requested_kinds.dedup();
+        let profile = system.profile();
         for kind in default_kinds {
             // The test has asked for each of the other kinds.
-            let is_implied = kind == NamedKind::TcpReset && system.has_real_programs();
-            let is_excluded = is_implied && has_exact_kinds;
+            let is_excluded = profile.implied_kinds.contains(&kind) && has_exact_kinds;
             if !is_excluded && !requested_kinds.contains(&kind) {
                 requested_kinds.push(kind);
             }
         }
         // A rest is the pause of one thread.
-        if system.has_real_programs()
+        if profile.own_kinds.contains(&NamedKind::ThreadRests)
             && is_allowed(&ChaosKind::Pause)
             && !scenario.has_exact_kinds()
             && !requested_kinds.contains(&NamedKind::ThreadRests)
@@ -138,6 +140,10 @@ impl<'s> ClusterInfo<'s> {
         let clients =
             kinds.iter().filter(|it| it.is_client).flat_map(|it| it.nodes.iter()).collect();
         let member_count = scenario.cluster.nodes.saturating_sub(members.unused_spares());
+        let servers =
+            system.program_nodes().difference(clients).difference(NodeKind::services(&kinds));
+        // The odds of real programs suit their servers, and not their clients or commands.
+        let odds = if servers.is_empty() { &Profile::MACHINES.plan } else { &profile.plan };
         Self {
             node_count,
             member_count: NodeKind::services(&kinds).iter().next().map_or(member_count, |it| it.0),
@@ -155,10 +161,8 @@ impl<'s> ClusterInfo<'s> {
             service_faults,
             requested_kinds,
             has_exact_kinds,
-            program_nodes: system
-                .program_nodes()
-                .difference(clients)
-                .difference(NodeKind::services(&kinds)),
+            servers,
+            odds,
             commands,
             may_spare_clients: system.may_spare_clients(),
             needs_warm_up: system.needs_warm_up(),
@@ -178,17 +182,13 @@ impl<'s> ClusterInfo<'s> {
         [SeamTrigger::SEND, SeamTrigger::REPLY].iter().all(|seam| self.seams.contains(seam))
     }
 
-    pub(super) const fn has_programs(&self) -> bool {
-        !self.program_nodes.is_empty()
-    }
-
-    /// In three of four cases, returns a node with a real program as the target of a fault. The other nodes are mostly their
-    /// clients. Without such nodes, it takes no random number.
+    /// Returns a server as the target of a fault, or `None` for any node. If the odds prefer no server, it takes no random number.
     pub(super) fn preferred_node(&self, rng: &mut SeededRng) -> Option<u8> {
-        if !self.has_programs() || rng.word().is_multiple_of(4) {
+        let quarters = self.odds.server_quarters;
+        if quarters == 0 || rng.word() % 4 < 4 - quarters {
             return None;
         }
-        rng.choose(&Vec::from_iter(self.program_nodes.iter())).map(|node| node.0)
+        rng.choose(&Vec::from_iter(self.servers.iter())).map(|node| node.0)
     }
 
     pub(super) fn allows(&self, kind: ChaosKind) -> bool {

@@ -4,7 +4,6 @@
 //! [`SeededRng::log_uniform`], which makes short times as likely as long ones.
 
 use super::cluster_info::ClusterInfo;
-use super::episodes::programs;
 use crate::cluster::rng::SeededRng;
 use crate::scenario::{
     Chaos, ChaosKind, ChaosLimits, Delay, Duration, LinkKind, MessageFilter, PartitionShape, Ratio,
@@ -57,12 +56,9 @@ impl KindOptions {
     ) -> Self {
         // A long run has rarer faults, so that their number stays limited. A short run still has a few of each kind.
         let chaos_length = chaos.lasts.0.as_nanos();
-        let mut min_gap = Span::millis(100).max(Span::nanos(chaos_length / MAX_FAULTS));
-        let mut min_length = Span::millis(5);
-        if cluster.has_programs() {
-            min_gap = min_gap.max(programs::MIN_MEAN_GAP.min(Span::nanos(chaos_length / 10)));
-            min_length = programs::MIN_MEAN_LENGTH;
-        }
+        let wanted_gap = cluster.odds.min_mean_gap.min(Span::nanos(chaos_length / 10));
+        let min_gap = Span::millis(100).max(Span::nanos(chaos_length / MAX_FAULTS)).max(wanted_gap);
+        let min_length = cluster.odds.min_mean_length;
         let max_gap = Span::secs(8).min(Span::nanos(chaos_length / 4)).max(min_gap.times(4));
         let mean_gap = rng.log_uniform(min_gap, max_gap);
         let mean_length = rng.log_uniform(min_length, Span::secs(4).max(min_gap));

@@ -3,13 +3,13 @@
 //!
 //! | module | content |
 //! | --- | --- |
+//! | `action` | decodes what each fault does |
 //! | `chaos` | chooses between episodes and independent faults |
 //! | `cluster_info` | the facts about the cluster and the system that limit the choice |
 //! | `fault_generator` | the independent faults of one kind |
 //! | `kind_options` | how often the faults of one kind occur, how long they last, and how strong they are |
 //! | `episodes` | a few faults that belong together, and changes of members with the faults that aim at them |
 //! | `commands` | the times of the commands that users bring for real programs |
-//! | `failover` | the trial that measures the time which real servers need for an election |
 //! | `repetitions` | the later occurrences of listed faults that repeat |
 //! | `hung_disks` | disks that fail just before the calm phase |
 //! | `stopped_nodes`, `damage_budget` | limit faults and damage to those that the system claims to survive |
@@ -23,12 +23,12 @@
 // A new kind of fault must not compile until each match has decided about it.
 #![deny(clippy::wildcard_enum_match_arm)]
 
+mod action;
 mod chaos;
 mod cluster_info;
 mod commands;
 mod damage_budget;
 mod episodes;
-pub(crate) mod failover;
 mod fault_generator;
 mod hung_disks;
 mod kind_options;
@@ -38,6 +38,7 @@ mod spared_clients;
 mod stable_period;
 mod stopped_nodes;
 
+pub(crate) use action::FaultAction;
 pub(crate) use cluster_info::unusable_kinds;
 
 use crate::check::{Property, PropertyKind};
@@ -108,8 +109,7 @@ pub(crate) struct PlannedFault {
     /// Identifies the fault in traces, as a target of other faults, and as a source of random numbers. A file can set
     /// it (`dice`), so that the fault has the same effects after others were removed from the file.
     pub(crate) id: u32,
-    /// The change of members that this entry stands for. `fault` then has only its time.
-    pub(crate) change: Option<MemberChange>,
+    pub(crate) action: FaultAction,
 }
 
 impl Plan {
@@ -172,6 +172,7 @@ impl Plan {
                 && !service_faults.contains(&kind.class())
             {
                 planned.fault = Arc::new(Fault::clone(&planned.fault).on_own_messages());
+                planned.action = FaultAction::Basic;
             }
         }
     }
@@ -182,14 +183,8 @@ impl Plan {
         let ids = listed_ids.clone().chain(self.faults.len() + listed_ids.len()..);
         for (change, id) in changes.into_iter().zip(ids) {
             let id = change.dice.unwrap_or_else(|| to_u32(id));
-            let fault = Arc::new(Fault { at: change.at, ..Fault::default() });
-            self.faults.push(PlannedFault {
-                fault,
-                file_index: None,
-                is_listed: false,
-                id,
-                change: Some(change),
-            });
+            let planned = PlannedFault::new(Fault { at: change.at, ..Fault::default() }, id);
+            self.faults.push(PlannedFault { action: FaultAction::Change(change), ..planned });
         }
     }
 
@@ -216,24 +211,12 @@ impl Plan {
         for (mut fault, id) in random_faults.into_iter().zip(to_u32(scenario.fault_count())..) {
             let is_damage = fault.chaos_kind().is_some_and(damages_records);
             fault.limits = if is_damage { limits } else { None };
-            faults.push(PlannedFault {
-                fault: fault.into(),
-                file_index: None,
-                is_listed: false,
-                id,
-                change: None,
-            });
+            faults.push(PlannedFault::new(*fault, id));
         }
         let next_id = to_u32(faults.len() - scenario.faults.len() + scenario.fault_count());
         for (fault, id) in repetitions::later_occurrences(scenario, seed).into_iter().zip(next_id..)
         {
-            faults.push(PlannedFault {
-                fault: fault.into(),
-                file_index: None,
-                is_listed: true,
-                id,
-                change: None,
-            });
+            faults.push(PlannedFault { is_listed: true, ..PlannedFault::new(*fault, id) });
         }
         untolerated_kinds.extend(&scenario.beyond);
         untolerated_kinds.sort_unstable();
@@ -311,11 +294,11 @@ impl Plan {
     /// Each fault keeps its id, so that other faults can be removed without changing it.
     pub(crate) fn explicit(&self, scenario: &Scenario) -> Scenario {
         let begun = self.faults.iter().filter(|planned| planned.begins_before(self.calm_at));
-        let faults = begun.clone().filter(|planned| planned.change.is_none());
+        let faults = begun.clone().filter(|planned| planned.change().is_none());
         let faults =
             faults.map(|planned| Fault { dice: Some(planned.id), ..Fault::clone(&planned.fault) });
         let changes = begun.filter_map(|planned| {
-            let mut change = planned.change.clone()?;
+            let mut change = planned.change()?.clone();
             change.dice = Some(planned.id);
             Some(change)
         });
@@ -337,22 +320,26 @@ impl Plan {
 }
 
 impl PlannedFault {
+    /// Returns a fault that the scenario does not list.
+    fn new(fault: Fault, id: u32) -> Self {
+        let action = FaultAction::of(&fault);
+        Self { fault: Arc::new(fault), file_index: None, is_listed: false, id, action }
+    }
+
+    pub(crate) const fn change(&self) -> Option<&MemberChange> {
+        if let FaultAction::Change(change) = &self.action { Some(change) } else { None }
+    }
+
     /// Returns the fault that stands for the links cut by the calm phase.
     pub(crate) fn by_calm_phase(at: TrueTime) -> Self {
         let at = Duration(at.since(TrueTime::ZERO));
         let fault = Fault { at, partition: Some(Partition::default()), ..Fault::default() };
-        Self {
-            fault: Arc::new(fault),
-            file_index: None,
-            is_listed: false,
-            id: CALM_FAULT,
-            change: None,
-        }
+        Self::new(fault, CALM_FAULT)
     }
 
     /// Returns the kind of fault, as reports name it.
     pub(crate) fn kind(&self) -> &'static str {
-        match self.change {
+        match self.change() {
             Some(_) => Members::CHANGE,
             None if self.id == CALM_FAULT => "calm partition",
             None => self.fault.label(),
@@ -364,13 +351,7 @@ impl PlannedFault {
     fn from_file(index: usize, fault: Fault) -> Self {
         let file_index = fault.dice.is_none().then_some(index);
         let id = fault.dice.unwrap_or_else(|| to_u32(index));
-        Self {
-            file_index,
-            is_listed: file_index.is_some(),
-            id,
-            fault: Arc::new(fault),
-            change: None,
-        }
+        Self { file_index, is_listed: file_index.is_some(), ..Self::new(fault, id) }
     }
 
     fn begins_before(&self, calm_at: TrueTime) -> bool {

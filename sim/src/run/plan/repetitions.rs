@@ -12,7 +12,7 @@ pub(super) fn later_occurrences(scenario: &Scenario, seed: u64) -> FaultList {
         let end = time_until_calm(scenario);
         let fault = &scenario.faults[index];
         // Ids of faults are small, so this stream is not that of a fault's effects.
-        let mut rng = SeededRng::new(seed, RandomSource::Fault(u32::MAX / 2 + to_u32(index)));
+        let mut rng = SeededRng::new(seed, RandomSource::repetitions_of(to_u32(index)));
         let mut at = fault.at.0;
         loop {
             let gap = match every {

@@ -5,7 +5,7 @@ use crate::cluster::event::{Client, DropCause};
 use crate::cluster::rng::{DelayDistribution, SeededRng, is_within};
 use crate::cluster::{Cluster, Endpoint, Miss, Payload, SendOutcome};
 use crate::scenario::{LinkKind, Ratio};
-use interregnum_core::{Machine, NodeId, NodeSet, Span, ThreadRests};
+use interregnum_core::{Machine, NodeId, NodeSet, Span};
 use std::fmt;
 
 /// A current fault of some links.
@@ -75,8 +75,8 @@ pub(crate) enum LinkEffect {
     /// The node is slow: everything takes this many times as long until the given time. Work that is left then
     /// continues at normal speed.
     Slow(u16, TrueTime),
-    /// Threads rest until the given time, as this seed chooses. It hits no message.
-    ThreadRests(u64, TrueTime),
+    /// A machine that asks for a fault of its class gets one in this share of the cases. It hits no message.
+    Asked(Ratio),
 }
 
 impl ResolvedFilter {
@@ -143,7 +143,7 @@ impl LinkFault {
             {
                 return Some(Miss::Ratio);
             }
-            LinkEffect::ThreadRests(..) => {}
+            LinkEffect::Asked(_) => {}
             LinkEffect::Loss(_) => {
                 *outcome = SendOutcome::Lost(DropCause::Fault);
                 return None;
@@ -182,27 +182,16 @@ impl LinkFault {
         self.ratio_of_class(class, ends).is_some_and(|ratio| self.rng.clone().chance(ratio))
     }
 
-    /// Returns the ratio if this is a `loss` of this class, on the link between these nodes.
+    /// Returns the ratio if this is a fault of this class, on the link between these nodes. A service of the user gets its own
+    /// faults as a `loss`.
     fn ratio_of_class(&self, class: &str, [one, other]: [NodeId; 2]) -> Option<Ratio> {
-        let ratio = match self.effect {
-            LinkEffect::Loss(ratio) => ratio,
-            LinkEffect::ThreadRests(..) => Ratio::ONE,
-            _ => return None,
-        };
+        let (LinkEffect::Asked(ratio) | LinkEffect::Loss(ratio)) = self.effect else { return None };
         let ResolvedFilter { ends, peers, message_class, .. } = &self.filter;
         let leads = |from, to| {
             ends.nodes.contains(from) && peers.as_ref().is_none_or(|it| it.nodes.contains(to))
         };
         let is_on_link = leads(one, other) || leads(other, one);
         (message_class.as_deref() == Some(class) && is_on_link).then_some(ratio)
-    }
-
-    pub(super) fn thread_rests(&self, node: NodeId, now: TrueTime) -> Option<ThreadRests> {
-        let LinkEffect::ThreadRests(seed, until) = self.effect else { return None };
-        let mut rests = ThreadRests::default();
-        rests.seed = seed;
-        rests.time_left = until.since(now);
-        self.filter.ends.nodes.contains(node).then_some(rests)
     }
 
     /// Returns the time that a disk operation or a computation of this node takes under the fault.

@@ -13,6 +13,7 @@ mod ordered_links;
 mod queue;
 mod rerun;
 
+use crate::cluster::RealPrograms;
 pub(crate) use ordered_links::OrderedLinks;
 
 use crate::check::View;
@@ -26,9 +27,9 @@ use crate::cluster::{
     SendOutcome, TraceMark, grow_to,
 };
 use crate::run::observers::Observers;
-use crate::scenario::{Disks, Network, Ratio, Scenario};
+use crate::scenario::{Disks, NamedKind, Network, Ratio, Scenario};
 use alarms::{Alarm, AlarmAction};
-use interregnum_core::{Machine, NodeId, ProcessId, Span, ThreadRests, Window};
+use interregnum_core::{Machine, NodeId, NodeSet, ProcessId, Span, ThreadRests, Window};
 use std::collections::VecDeque;
 use std::num::{NonZeroU32, NonZeroU64};
 
@@ -38,6 +39,16 @@ pub(crate) use queue::ScheduledEvent;
 use queue::{PackedPair, Queue};
 use rerun::RerunState;
 
+/// A current fault that lets the threads of some nodes rest.
+#[derive(Debug)]
+pub(crate) struct Rests {
+    pub(crate) fault_index: u32,
+    pub(crate) nodes: NodeSet,
+    /// It chooses the places and the lengths of the rests.
+    pub(crate) seed: u64,
+    pub(crate) until: TrueTime,
+}
+
 /// Virtual time, the event queue and the random generators.
 pub(crate) struct Timeline<'r, M: Machine> {
     seed: u64,
@@ -46,6 +57,8 @@ pub(crate) struct Timeline<'r, M: Machine> {
     pub(crate) calm_at: TrueTime,
     queue: Queue,
     pub(crate) observers: Observers<'r, M>,
+    /// The programs that learn of each event and each step. `None` keeps those calls out of other runs.
+    pub(crate) programs: Option<&'r dyn RealPrograms<M>>,
     message_delay: DelayDistribution,
     /// The delay of each link between nodes, by its two ends. Empty if all links have `message_delay`.
     link_delays: Vec<Vec<DelayDistribution>>,
@@ -54,6 +67,7 @@ pub(crate) struct Timeline<'r, M: Machine> {
     sync_duration: DelayDistribution,
     pub(crate) link_faults: VecDeque<LinkFault>,
     pub(crate) disk_faults: VecDeque<DiskFault>,
+    pub(crate) rests: Vec<Rests>,
     /// The random generator of each link, by the numbers of its sender and its receiver. A row grows when a link is
     /// first used. So the rows of clients are short, because they call only processes, which have the lowest numbers.
     link_rngs: Vec<Vec<Option<SeededRng>>>,
@@ -93,6 +107,7 @@ impl<'r, M: Machine> Timeline<'r, M> {
             calm_at: TrueTime::ZERO,
             queue: Queue::new(),
             observers,
+            programs: None,
             message_delay: DelayDistribution::new(&network.delay),
             link_delays: Vec::new(),
             loss: network.loss,
@@ -100,6 +115,7 @@ impl<'r, M: Machine> Timeline<'r, M> {
             sync_duration: DelayDistribution::new(&disks.sync),
             link_faults: VecDeque::new(),
             disk_faults: VecDeque::new(),
+            rests: Vec::new(),
             link_rngs: vec![Vec::new(); cluster.endpoint_count()],
             pick_rngs: vec![None; process_count],
             timer_rngs: vec![None; process_count],
@@ -143,6 +159,22 @@ impl<'r, M: Machine> Timeline<'r, M> {
     /// Returns a view of the cluster at this moment.
     pub(crate) const fn view<'c>(&self, cluster: &'c Cluster<M>) -> View<'c, M> {
         View::new(cluster, self.now)
+    }
+
+    /// A failure ends the run, so the programs learn nothing after it.
+    #[inline(always)]
+    fn listening_programs(&self) -> Option<&'r dyn RealPrograms<M>> {
+        let programs = self.programs?;
+        std::hint::cold_path();
+        self.observers.failure.is_none().then_some(programs)
+    }
+
+    #[inline(always)]
+    fn tell_programs(&self, event: &Event<'_, M>) {
+        if let Some(programs) = self.listening_programs() {
+            // Only this copy needs a place in memory.
+            programs.follow_event(&{ *event }, Span::nanos(self.now.0));
+        }
     }
 
     /// Schedules an event. If a recording determines the times, the event waits until the recording says that it
@@ -194,10 +226,11 @@ impl<'r, M: Machine> Timeline<'r, M> {
         }
     }
 
-    /// Ends all faults that affect single messages, including slow nodes, for the calm phase. Messages are no longer lost
-    /// or duplicated at random either.
+    /// Ends all faults that affect single messages, including slow nodes, and all rests, for the calm phase. Messages are no
+    /// longer lost or duplicated at random either.
     pub(crate) fn end_network_faults(&mut self) {
         self.link_faults.clear();
+        self.rests.clear();
         self.loss = Ratio::default();
         self.duplication = Ratio::default();
     }
@@ -224,6 +257,10 @@ impl<'r, M: Machine> Timeline<'r, M> {
         let times =
             self.link_faults.iter().map(|fault| fault.work_time(node, normal_time, self.now));
         times.max().unwrap_or(normal_time)
+    }
+
+    fn rests_of(&self, node: NodeId) -> Option<&Rests> {
+        self.rests.iter().find(|rests| rests.nodes.contains(node))
     }
 
     /// Returns the delays or the loss of a message under all current faults. `outcome` is the result without faults.
@@ -273,6 +310,7 @@ impl<M: Machine> Scheduler<M> for Timeline<'_, M> {
 
     #[inline(never)]
     fn see(&mut self, cluster: &Cluster<M>, event: &Event<'_, M>) {
+        self.tell_programs(event);
         self.observers.see(cluster, self.now, event);
     }
 
@@ -280,11 +318,19 @@ impl<M: Machine> Scheduler<M> for Timeline<'_, M> {
     #[cfg(not(debug_assertions))]
     #[inline(always)]
     fn see_frequent(&mut self, cluster: &Cluster<M>, event: &Event<'_, M>) {
+        self.tell_programs(event);
         self.observers.see(cluster, self.now, event);
     }
 
     #[inline(always)]
     fn after_step(&mut self, cluster: &Cluster<M>, process: ProcessId) {
+        if let Some(programs) = self.listening_programs() {
+            programs.follow_step(
+                process.node,
+                self.view(cluster).machine(process),
+                Span::nanos(self.now.0),
+            );
+        }
         if self.observers.watches_steps {
             let due_at = |process: usize, timer| {
                 self.timer_alarms[process].get(timer).and_then(|alarm: &Alarm| alarm.due_at)
@@ -338,6 +384,9 @@ impl<M: Machine> Scheduler<M> for Timeline<'_, M> {
     }
 
     fn fault_of_class(&mut self, class: &str, ends: [NodeId; 2]) -> Option<u32> {
+        if class == NamedKind::ThreadRests.class() {
+            return self.rests_of(ends[0]).map(|rests| rests.fault_index);
+        }
         self.link_faults
             .iter_mut()
             .find_map(|fault| fault.hits(class, ends).then_some(fault.fault_index))
@@ -348,7 +397,11 @@ impl<M: Machine> Scheduler<M> for Timeline<'_, M> {
     }
 
     fn thread_rests(&self, node: NodeId) -> Option<ThreadRests> {
-        self.link_faults.iter().find_map(|fault| fault.thread_rests(node, self.time()))
+        let fault = self.rests_of(node)?;
+        let mut rests = ThreadRests::default();
+        rests.seed = fault.seed;
+        rests.time_left = fault.until.since(self.now);
+        Some(rests)
     }
 
     fn pick(&mut self, process_index: usize, bound: NonZeroU32) -> u32 {

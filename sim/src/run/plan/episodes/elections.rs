@@ -28,7 +28,7 @@ fn cut_from_peers(script: &mut Script<'_>, server: Target) -> Fault {
 }
 
 fn clients(script: &Script<'_>) -> Vec<u8> {
-    let servers = script.cluster.program_nodes;
+    let servers = script.cluster.servers;
     (0..script.cluster.member_count).filter(|node| !servers.contains(NodeId(*node))).collect()
 }
 
@@ -84,7 +84,7 @@ pub(super) fn short_terms(script: &mut Script<'_>) {
             script.add(when(stop, won, nth, within), down);
             continue;
         }
-        for node in script.cluster.program_nodes.iter() {
+        for node in script.cluster.servers.iter() {
             let length = if form == 2 { script.short().times(2) } else { script.election() };
             let [half, _] = script.halves(node.0);
             let fault = match form {
@@ -151,7 +151,7 @@ pub(super) fn diverged_logs(script: &mut Script<'_>) {
 /// A bare majority commits while one of its disks is slow or fails. That node loses power, and then forms a majority with those
 /// that were absent. It is `handover` with the times and the odds that real servers need, which get few episodes in a run.
 pub(super) fn lost_acknowledgements(script: &mut Script<'_>) {
-    let mut others = Vec::from_iter(script.cluster.program_nodes.iter().map(|node| node.0));
+    let mut others = Vec::from_iter(script.cluster.servers.iter().map(|node| node.0));
     script.rng.shuffle(&mut others);
     let Some(node) = others.pop() else { return };
     let absent = Target::Nodes(others.split_off(others.len() / 2));
@@ -194,7 +194,7 @@ fn restart_with_latecomer(script: &mut Script<'_>) {
 /// Two candidates stand at once, and cannot hear each other. Both ask one voter, which may restart between its answers.
 pub(super) fn rival_candidates(script: &mut Script<'_>) {
     let voter = script.program_node();
-    let mut rivals = Vec::from_iter(script.cluster.program_nodes.iter().map(|node| node.0));
+    let mut rivals = Vec::from_iter(script.cluster.servers.iter().map(|node| node.0));
     rivals.retain(|node| *node != voter);
     script.rng.shuffle(&mut rivals);
     let second = Target::Nodes(rivals.split_off(rivals.len() / 2));

@@ -18,8 +18,8 @@ const SENT: Moment = (SeamSide::After, SeamTrigger::SEND);
 pub(in crate::run::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: SeededRng) -> FaultList {
     let length = cluster.chaos_length;
     let mut script = Script { cluster, rng, longest: length, now: Span::ZERO, faults: Vec::new() };
-    let is_single = cluster.program_nodes.len() == 1;
-    if !cluster.has_programs() || (!is_single && script.percent(50)) {
+    let is_single = cluster.servers.len() == 1;
+    if !cluster.odds.aims_at_files || (!is_single && script.percent(50)) {
         return script.faults;
     }
     let has_errors = cluster.allows(ChaosKind::DiskError) || cluster.allows(ChaosKind::FullDisk);
@@ -64,7 +64,7 @@ fn power_failure_at(
         return when(script.power_loss(node.into()), moment, nth, within);
     }
     let mut target = Target::from(node);
-    if script.cluster.program_nodes.len() > 1 && script.percent(40) {
+    if script.cluster.servers.len() > 1 && script.percent(40) {
         target = script.programs();
     }
     when_at(node, script.power_loss(target), moment, nth, within)

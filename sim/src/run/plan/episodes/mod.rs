@@ -26,9 +26,8 @@ const MAX_EPISODES: u64 = 50;
 
 /// The number of episodes after which the kinds of episodes and their pace are chosen again.
 const EPISODES_PER_ACT: u64 = 12;
-/// A run with at least this time of faults has at least this many that wait for no seam. Scenarios require a number of
-/// faults with `expect.at_least`, and slow episodes give few.
-const MIN_FAULTS: (Span, usize) = (Span::secs(10), 36);
+/// A run with less time of faults may have fewer faults than the odds ask for.
+const MIN_PADDED_LENGTH: Span = Span::secs(10);
 
 /// The time after which lost messages, held messages and slow disks leave the background, unless half of the run is
 /// longer. They may exceed every timeout of a system, and then no episode meets a cluster that works.
@@ -82,7 +81,7 @@ pub(super) fn random_faults(
     let all = EPISODES.iter().chain(output_episodes);
     let has_writers = !cluster.service_faults.is_empty();
     let writer_episodes: &[Episode] = if has_writers { &[STALLED_WRITERS] } else { &[] };
-    let election_episodes = match cluster.program_nodes.len() {
+    let election_episodes = match cluster.servers.len() {
         0..3 => &[],
         _ if cluster.roles.is_empty() => &ELECTION_EPISODES[..2],
         _ => &ELECTION_EPISODES[..],
@@ -100,16 +99,14 @@ pub(super) fn random_faults(
             chosen = vec![*script.rng.choose(&weighted)?, *script.rng.choose(&weighted)?];
             script.longest = random_longest_time(cluster, &mut script.rng);
         }
-        // TCP turns lost and held packets into long silences.
-        if count == 0 && (!cluster.has_programs() || script.percent(50)) {
+        if count == 0 && script.occurs(cluster.odds.background_percent) {
             add_background(&mut script);
         }
         let (name, .., episode) = script.rng.choose(&chosen)?;
         episode(&mut script);
         names.insert(*name);
         count += 1;
-        if cluster.has_programs() {
-            // Real servers would otherwise never finish a start or an election.
+        if cluster.odds.recovers_between_episodes {
             let recovery = if script.percent(50) { script.election() } else { script.long() };
             script.wait(recovery);
         }
@@ -120,9 +117,10 @@ pub(super) fn random_faults(
     }
     script.now = cluster.chaos_length.mul_div_floor(1, 4);
     script.longest = cluster.round_trip.times(16);
-    if cluster.chaos_length >= MIN_FAULTS.0 && !cluster.has_programs() {
+    if cluster.chaos_length >= MIN_PADDED_LENGTH {
         for _ in 0..MAX_EPISODES {
-            if script.faults.iter().filter(|fault| fault.when.is_none()).count() < MIN_FAULTS.1 {
+            let timed_count = script.faults.iter().filter(|fault| fault.when.is_none()).count();
+            if timed_count < cluster.odds.min_faults {
                 kinds::handover(&mut script);
                 names.insert(EPISODES[0].0);
             }
@@ -139,7 +137,7 @@ fn random_longest_time(cluster: &ClusterInfo<'_>, rng: &mut SeededRng) -> Span {
     let slowest = rng.log_uniform(unit.times(128), cluster.chaos_length.mul_div_floor(1, 8));
     let times =
         [cluster.round_trip.times(16), unit.times(64), unit.times(64), unit.times(128), slowest];
-    let time = if cluster.has_programs() {
+    let time = if cluster.odds.paces_by_failover {
         programs::random_longest_time(cluster, rng).max(slowest.mul_div_floor(1, 2))
     } else {
         rng.choose(&times).copied().unwrap_or(slowest)
@@ -198,6 +196,7 @@ mod tests {
     use super::*;
     use crate::cluster::rng::RandomSource;
     use crate::system::Tolerance;
+    use crate::system::profile::Profile;
     use interregnum_core::NodeSet;
     use std::collections::BTreeMap;
 
@@ -222,7 +221,8 @@ mod tests {
             service_faults: Vec::new(),
             requested_kinds: Vec::new(),
             has_exact_kinds: false,
-            program_nodes: NodeSet::EMPTY,
+            servers: NodeSet::EMPTY,
+            odds: &Profile::MACHINES.plan,
             commands: Vec::new(),
             may_spare_clients: false,
             needs_warm_up: false,
@@ -251,7 +251,7 @@ mod tests {
                     assert!(is_drawn, "{name}");
                 }
             }
-            let min = if length >= MIN_FAULTS.0 { MIN_FAULTS.1 } else { 0 };
+            let min = if length >= MIN_PADDED_LENGTH { cluster.odds.min_faults } else { 0 };
             assert!(runs.iter().all(|(faults, _)| (min..500).contains(&faults.len())));
             assert!(runs.iter().flat_map(|(faults, _)| faults).all(|fault| fault.at.0 < length));
         }

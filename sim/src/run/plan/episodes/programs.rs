@@ -1,6 +1,4 @@
 //! The times that suit real programs, their restarts by `SIGTERM`, and the rests of their threads.
-//!
-//! Most real servers have timeouts of about a second, whatever the network. They also need seconds of real time for each start.
 
 use super::elections::holder_of;
 use super::script::Script;
@@ -9,10 +7,6 @@ use crate::run::plan::FaultList;
 use crate::run::plan::cluster_info::ClusterInfo;
 use crate::scenario::{Fault, NamedKind};
 use interregnum_core::Span;
-
-/// The shortest mean time between two independent faults of one kind, and their shortest mean length.
-pub(in crate::run::plan) const MIN_MEAN_GAP: Span = Span::secs(2);
-pub(in crate::run::plan) const MIN_MEAN_LENGTH: Span = Span::millis(200);
 
 /// Chooses the pace of episodes. The shorter times suit fast elections. With the longer ones, half of the long faults outlast
 /// a failover.
@@ -23,7 +17,7 @@ pub(super) fn random_longest_time(cluster: &ClusterInfo<'_>, rng: &mut SeededRng
 
 /// Restarts one program after another, as an operator does.
 pub(super) fn add_sigterms(script: &mut Script<'_>) {
-    let nodes = Vec::from_iter(script.cluster.program_nodes.iter());
+    let nodes = Vec::from_iter(script.cluster.servers.iter());
     let role = script.cluster.roles.first();
     script.now = Span::ZERO;
     script.wait_within(script.longest);
@@ -35,7 +29,7 @@ pub(super) fn add_sigterms(script: &mut Script<'_>) {
         };
         let length = script.any_time();
         script.faults.push(Box::new(Fault::sigterm(target).at(script.now).lasting(length)));
-        let pause = script.long().max(MIN_MEAN_GAP);
+        let pause = script.long().max(script.cluster.odds.min_mean_gap);
         script.wait(length + pause);
     }
 }

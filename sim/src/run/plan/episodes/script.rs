@@ -31,6 +31,11 @@ impl Script<'_> {
         self.up_to(100) <= percent
     }
 
+    /// Like [`Self::percent`], but takes no random number for 100 %.
+    pub(super) fn occurs(&mut self, percent: u32) -> bool {
+        percent == 100 || self.percent(percent)
+    }
+
     /// Returns a random number from 1 to `max`.
     pub(super) fn up_to(&mut self, max: u32) -> u32 {
         u32::try_from(1 + self.rng.word() % u64::from(max.max(1))).unwrap_or(1)
@@ -99,12 +104,12 @@ impl Script<'_> {
     }
 
     pub(super) fn programs(&self) -> Target {
-        Target::Nodes(self.cluster.program_nodes.iter().map(|node| node.0).collect())
+        Target::Nodes(self.cluster.servers.iter().map(|node| node.0).collect())
     }
 
     /// Returns a node with a real program. There must be one.
     pub(super) fn program_node(&mut self) -> u8 {
-        let nodes = Vec::from_iter(self.cluster.program_nodes.iter());
+        let nodes = Vec::from_iter(self.cluster.servers.iter());
         self.rng.choose(&nodes).map_or(0, |node| node.0)
     }
 

@@ -41,14 +41,17 @@ pub(in crate::run::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: Seeded
             _ => {}
         }
     }
-    // These faults can hide the bugs that need a long connection, or a cluster that works. Real servers recover slowly.
-    let is_sparing = cluster.has_programs() && cluster.allows(ChaosKind::Partition);
+    let (socket_fault_percent, sigterm_percent) = if cluster.allows(ChaosKind::Partition) {
+        (cluster.odds.socket_fault_percent, cluster.odds.sigterm_percent)
+    } else {
+        (70, 100)
+    };
     for fault in cluster.requested_kinds.iter().filter_map(|kind| kind.socket_fault()) {
-        if cluster.kinds.is_empty() || script.percent(if is_sparing { 20 } else { 70 }) {
+        if cluster.kinds.is_empty() || script.percent(socket_fault_percent) {
             add_socket_fault(&mut script, fault);
         }
     }
-    if cluster.allows_named(NamedKind::SignalTerm) && (!is_sparing || script.percent(25)) {
+    if cluster.allows_named(NamedKind::SignalTerm) && script.occurs(sigterm_percent) {
         add_sigterms(&mut script);
     }
     for &kind in &cluster.requested_kinds {
@@ -80,9 +83,7 @@ fn add_socket_fault(script: &mut Script<'_>, fault: SocketFault) {
         return;
     }
     if fault == SocketFault::TcpReset && script.percent(40) {
-        // Real servers send many packets, and need seconds to connect again.
-        let shares = if script.cluster.has_programs() { [1, 1, 3] } else { [3, 10, 30] };
-        let percent = script.one_of(shares);
+        let percent = script.one_of(script.cluster.odds.reset_percents);
         script.faults.push(Box::new(fault.on(Target::All, percent).lasting(whole_run)));
         return;
     }
