@@ -94,6 +94,8 @@ mod node;
 #[cfg(target_arch = "x86_64")]
 mod tracer;
 
+// These were released from this crate.
+#[doc(hidden)]
 pub use interregnum_net::{
     Computers, Error, Hosts, Id, Inbound, Message, Network, OptionName, Outbound, Packet,
     PrintedRun, Protocol, SIMULATED, decode_address, earlier, encode_address, frames, hosts,

@@ -1,40 +1,26 @@
 //! Makes a [`Simulation`] of real programs.
 
-use super::commands::{COMMANDS_KIND, CommandCheck};
-use super::evidence::Evidence;
-use super::facts::{Action, Fact, FileRecord, FileTicket, unwrap_disk};
-use super::installation::{Config, Installation};
-use super::line_checks::{ForbiddenLines, NEVER_PRINTS, UniqueRole, has_holder};
-use super::lines::Line;
-use super::machine::Process;
-use super::operations::{Ledgers, lists_data};
-use super::program::{Program, ProgramOfEachNode};
-use super::run::with_run;
-use super::supervisor::{Supervisor, log, log_unfinished_line};
-use crate::kernel::files::{Files, Leftovers};
-use crate::tracer::Usage;
-use crate::{Computers, Message, PrintedRun};
-use interregnum_core::mixed::Erased;
-use interregnum_core::{Contains, DiskImage, DiskPlace, Life, Machine, Mixed, NodeId, Span};
-use interregnum_files::Loss;
-use interregnum_sim::check::Check;
-use interregnum_sim::cluster::{
-    Kernels, OperatingSystem, ProcessorTime, ProgramOutputs, RealPrograms,
-};
-use interregnum_sim::scenario::{SeamTrigger, SocketFault};
-use interregnum_testkit::{Condition, Frontend, NodeKinds, ProgramSupport, Simulation};
+use super::checks::commands::CommandCheck;
+use super::checks::lines::{ForbiddenLines, NEVER_PRINTS, UniqueRole, has_holder};
+use super::checks::operations::{Ledgers, lists_data};
+use super::description::commands::COMMANDS_KIND;
+use super::description::installation::{Config, Installation};
+use super::description::program::{Program, ProgramOfEachNode};
+use super::life::facts::line_in;
+use super::life::machine::Process;
+use super::life::mixed::RunsPrograms;
+use super::life::support::Support;
+use super::logs::lines::Line;
+use crate::Message;
+use interregnum_core::{Contains, Machine, Mixed, NodeId, Span};
+use interregnum_testkit::{Condition, Frontend, NodeKinds, Simulation};
 use std::fmt::Debug;
-use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
-use std::{io, panic, thread};
 
 /// The kind of all nodes in a test without kinds.
 const ONLY_KIND: &str = "node";
 /// The time that a storage engine has to list its data after the faults.
 const MAX_RECOVERY_TIME: Span = Span::secs(10);
 pub(super) const REQUIRED_ROLE_PREFIX: &str = "required: ";
-/// That of a main thread.
-const STACK_BYTES: usize = 8 << 20;
 
 impl Process {
     /// Begins a test in which all nodes run real programs. Their kind is `node`, so the first one has the host name `node-0`.
@@ -168,13 +154,6 @@ impl<M: RunsPrograms, F: Frontend<M>> ProgramLines for Simulation<M, F> {
     }
 }
 
-fn line_in<M: RunsPrograms>(fact: &M::Fact) -> Option<&Line> {
-    match M::as_fact(fact)? {
-        Fact(Action::Printed(line)) => Some(line),
-        _ => None,
-    }
-}
-
 /// The programs of the nodes of one kind, in their order. It is never empty.
 #[derive(Clone)]
 struct Kind(Vec<Installation>);
@@ -257,253 +236,4 @@ fn add_checks<M: RunsPrograms, F: Frontend<M>>(
         }
     }
     simulation
-}
-
-/// The machine of a test whose nodes may be real programs.
-pub trait RunsPrograms: Machine<Message: Contains<Message>> {
-    /// Returns `None` for a node of another kind, as do the other functions.
-    fn as_process(&self) -> Option<&Process>;
-    /// Returns the configuration of a program.
-    fn as_config(config: &Self::Config) -> Option<&Config>;
-    /// Returns the fact of a program.
-    fn as_fact(fact: &Self::Fact) -> Option<&Fact>;
-    /// Returns the record of a program.
-    fn as_record(record: &Self::Record) -> Option<&FileRecord>;
-    /// Returns the ticket of a program.
-    fn as_ticket(ticket: &Self::Ticket) -> Option<&FileTicket>;
-    /// Undoes [`Self::as_record`].
-    fn record_of(record: FileRecord) -> Self::Record;
-}
-
-impl RunsPrograms for Process {
-    fn as_process(&self) -> Option<&Process> {
-        Some(self)
-    }
-
-    fn as_config(config: &Config) -> Option<&Config> {
-        Some(config)
-    }
-
-    fn as_fact(fact: &Fact) -> Option<&Fact> {
-        Some(fact)
-    }
-
-    fn as_record(record: &FileRecord) -> Option<&FileRecord> {
-        Some(record)
-    }
-
-    fn as_ticket(ticket: &FileTicket) -> Option<&FileTicket> {
-        Some(ticket)
-    }
-
-    fn record_of(record: FileRecord) -> FileRecord {
-        record
-    }
-}
-
-impl<M: Machine<Message: Contains<Message>>> RunsPrograms for Mixed<M> {
-    fn as_process(&self) -> Option<&Process> {
-        self.get()
-    }
-
-    fn as_config(config: &Self::Config) -> Option<&Config> {
-        config.of::<Process>()
-    }
-
-    fn as_fact(fact: &Self::Fact) -> Option<&Fact> {
-        fact.get()
-    }
-
-    fn as_record(record: &Self::Record) -> Option<&FileRecord> {
-        record.get()
-    }
-
-    fn as_ticket(ticket: &Self::Ticket) -> Option<&FileTicket> {
-        ticket.get()
-    }
-
-    fn record_of(record: FileRecord) -> Self::Record {
-        Erased::new(record)
-    }
-}
-
-#[derive(Debug, Default)]
-struct Support {
-    processor_time: Mutex<ProcessorTime>,
-}
-
-impl<M: RunsPrograms> ProgramSupport<M> for Support {
-    fn operating_system() -> Arc<dyn OperatingSystem<M::Message>> {
-        Arc::new(Linux(PrintedRun::of_present_test()))
-    }
-
-    fn check() -> Box<dyn Check<M>> {
-        Box::new(Supervisor::new())
-    }
-
-    fn has_role(machine: &M, role: &str) -> bool {
-        machine.as_process().is_some_and(|process| process.has_role(role))
-    }
-}
-
-impl<M: RunsPrograms> RealPrograms<M> for Support {
-    fn collect_evidence(&self, folder: &Path) {
-        with_run(|run| run.evidence = Some(Evidence::new(folder)));
-    }
-
-    fn request_cores(&self, node: NodeId, at: Span) {
-        with_run(|run| {
-            if let Some(evidence) = &mut run.evidence {
-                evidence.wanted_cores = Some((node, at));
-            }
-        });
-    }
-
-    fn are_ready(&self) -> bool {
-        with_run(|run| {
-            let are_ready = run.nodes.values().all(|history| !history.is_awaited)
-                && run.agenda.follow_start(run.seed.unwrap_or(0));
-            if are_ready {
-                run.faults_began_at = Some(run.now);
-            }
-            are_ready
-        })
-    }
-
-    fn sigterm(&self) -> M::Message {
-        Contains::lower(Message::Sigterm)
-    }
-
-    fn command(&self, name: &'static str) -> Option<M::Message> {
-        Some(Contains::lower(Message::Command(name)))
-    }
-
-    fn take_fault_break(&self) -> Option<Span> {
-        with_run(|run| run.agenda.fault_break.take())
-    }
-
-    fn outputs(&self) -> ProgramOutputs<M> {
-        ProgramOutputs {
-            record: |record| Some(&M::as_record(record)?.0),
-            ticket: |ticket| Some(&M::as_ticket(ticket)?.0),
-            is_line: |fact| line_in::<M>(fact).is_some(),
-        }
-    }
-
-    fn seams_of_facts(&self) -> fn(&M::Fact) -> Option<String> {
-        |fact| match &M::as_fact(fact)?.0 {
-            Action::Printed(line) => Some(SeamTrigger::print_of(line.text())),
-            Action::ChangedRole { name, has_role: true } => Some(SeamTrigger::role_begins(name)),
-            Action::ChangedRole { name, has_role: false } => Some(SeamTrigger::role_ends(name)),
-            _ => None,
-        }
-    }
-
-    fn take_cached_writes(&self, node: NodeId) -> Vec<(DiskPlace, M::Record)> {
-        let writes = Computers::with_leftovers(node, Leftovers::take_writes);
-        writes
-            .into_iter()
-            .map(|(place, record)| (place, M::record_of(FileRecord(record))))
-            .collect()
-    }
-
-    fn see_power_failure(
-        &self,
-        node: NodeId,
-        at: Span,
-        before: &DiskImage<M::Record>,
-        after: &DiskImage<M::Record>,
-    ) -> Vec<Loss> {
-        let [before, after] = [before, after].map(|disk| unwrap_disk(disk, M::as_record));
-        let latest_life = with_run(|run| Some(run.nodes.get(&node)?.latest_life.clone()));
-        let Some((life, layout)) = latest_life else { return Vec::new() };
-        let next_life = Life(life.0 + 1);
-        let leftovers = Computers::take_leftovers(node);
-        // The next start reports an error of the recovery.
-        let losses = layout.losses([&before, &after], &leftovers, next_life).unwrap_or_default();
-        for loss in &losses {
-            log(node, at, &format!("--- {}", loss.words));
-        }
-        with_run(|run| {
-            if let Some(evidence) = &mut run.evidence
-                && let Ok(files) =
-                    Files::recover(&layout, &after, Leftovers::default(), next_life, 0)
-            {
-                evidence.save_after_power_failure(&run.nodes[&node].host, at, &files);
-            }
-        });
-        losses
-    }
-
-    fn end_run(&self, disks: &[(NodeId, DiskImage<M::Record>)]) {
-        for node in with_run(|run| Vec::from_iter(run.nodes.keys().copied())) {
-            log_unfinished_line(node);
-        }
-        with_run(|run| {
-            let Some(evidence) = &mut run.evidence else { return };
-            evidence.end_run(run.history.to_json());
-            for (node, disk) in disks {
-                let Some(history) = run.nodes.get(node) else { continue };
-                let (life, layout) = &history.latest_life;
-                let disk = unwrap_disk(disk, M::as_record);
-                let leftovers = Computers::take_leftovers(*node);
-                match Files::recover(layout, &disk, leftovers, Life(life.0 + 1), 0) {
-                    Ok(files) => evidence.save_files(&history.host, &files),
-                    Err(what) => evidence.warn_of(Err(io::Error::other(format!("{node} {what}")))),
-                }
-            }
-        });
-    }
-
-    fn count_processor_time(&self) {
-        let usage = Usage::of_this_thread();
-        let mut sum = self.processor_time.lock().unwrap_or_else(PoisonError::into_inner);
-        with_run(|run| run.time_shares.add_run_to(&mut sum, usage, run.other_user_time));
-    }
-
-    fn take_processor_time(&self) -> ProcessorTime {
-        std::mem::take(&mut self.processor_time.lock().unwrap_or_else(PoisonError::into_inner))
-    }
-}
-
-/// The operating system of a test without tokio nodes.
-#[derive(Debug)]
-struct Linux(PrintedRun);
-
-impl<M: Contains<Message>> OperatingSystem<M> for Linux {
-    fn exit_notice(&self, _: Life) -> M {
-        M::lower(Message::Exited)
-    }
-
-    fn refusal(&self, message: &M) -> Option<M> {
-        message.as_lower()?.refusal().map(M::lower)
-    }
-
-    fn is_packet(&self, message: &M) -> bool {
-        message.as_lower().is_some()
-    }
-
-    fn kernels(&self) -> Option<&dyn Kernels<M>> {
-        Some(&Computers)
-    }
-
-    fn socket_faults(&self) -> &'static [SocketFault] {
-        SocketFault::ALL
-    }
-
-    /// Programs share nothing with the test's process, so no rehearsal is needed.
-    fn isolate(&self, seed: u64, _: &(dyn Fn() + Sync), run: &mut (dyn FnMut() + Send)) {
-        let is_printed = self.0.claim(seed);
-        let work = move || {
-            PrintedRun::mark_thread(is_printed);
-            run();
-        };
-        let result = thread::scope(|scope| {
-            let builder = thread::Builder::new().stack_size(STACK_BYTES);
-            builder.spawn_scoped(scope, work).expect("a thread starts").join()
-        });
-        if let Err(panic) = result {
-            panic::resume_unwind(panic);
-        }
-    }
 }

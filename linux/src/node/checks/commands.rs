@@ -1,24 +1,24 @@
 //! The property that a command succeeds. It is exercised once for each time that the command has run.
 
-use crate::node::facts::{Action, Fact};
-use crate::node::run::with_run;
-use crate::node::simulation::RunsPrograms;
+use super::coverage::note_own_check;
+use crate::node::life::facts::{Action, Fact};
+use crate::node::life::mixed::RunsPrograms;
 use interregnum_sim::check::{Check, Property, PropertyCounts, PropertyKind, Report, View};
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_sim::scenario::CommandKind;
 
-pub(in crate::node) struct CommandCheck {
+pub(crate) struct CommandCheck {
     name: &'static str,
     counts: PropertyCounts,
 }
 
 impl CommandCheck {
-    pub(in crate::node) fn property(name: &str) -> &'static Property {
+    pub(crate) fn property(name: &str) -> &'static Property {
         let demand = "must end with status 0";
         Property::interned(PropertyKind::Invariant, &format!("command: {name}"), demand, demand)
     }
 
-    pub(in crate::node) fn new(name: &'static str) -> Self {
+    pub(crate) fn new(name: &'static str) -> Self {
         Self { name, counts: PropertyCounts::new(Self::property(name)) }
     }
 }
@@ -36,7 +36,7 @@ impl<M: RunsPrograms> Check<M> for CommandCheck {
         }
         self.counts.exercised(view.now());
         if CommandKind::of(name) != CommandKind::First {
-            with_run(|run| run.has_own_check = true);
+            note_own_check();
         }
         if let Some(description) = failure {
             let failure = self.counts.violation(description.clone());

@@ -1,10 +1,11 @@
 //! The checks that need only the printed lines: a role has one holder, and some lines never appear.
 
-use super::facts::{Action, Fact, MAX_SHOWN_CHARS};
-use super::lines::escaped;
-use super::program::{Program, Role, compile};
-use super::run::{with_history, with_run};
-use super::simulation::RunsPrograms;
+use super::coverage::note_own_check;
+use crate::node::description::program::compile;
+use crate::node::life::facts::{Action, Fact};
+use crate::node::life::mixed::RunsPrograms;
+use crate::node::life::run::read_node;
+use crate::node::logs::lines::{MAX_SHOWN_CHARS, escaped};
 use interregnum_core::{NodeId, ProcessId, Span};
 use interregnum_sim::check::{Check, Property, PropertyCounts, PropertyKind, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
@@ -17,55 +18,15 @@ use std::sync::LazyLock;
 /// Some loggers use colours without a terminal, and the author of a pattern does not see their codes.
 static COLOUR_CODE: LazyLock<Regex> = LazyLock::new(|| compile(r"\x1b\[[0-9;]*m"));
 
-pub(super) static NEVER_PRINTS: Property = Property::invariant(
+pub(crate) static NEVER_PRINTS: Property = Property::invariant(
     "never prints",
     "no forbidden line is printed",
     "no line of a program matches one of its patterns in `never_prints`",
 );
 
-/// # Checks of lines
-impl Program {
-    /// Fails a run if this regular expression is found in a line of the program.
-    #[track_caller]
-    pub fn never_prints(mut self, pattern: &str) -> Self {
-        self.forbidden_lines.push(compile(pattern));
-        self
-    }
-
-    /// Requires that no two nodes ever take a [role](Self::role) with the same text in the first group of `begins`, such as
-    /// a term. Without a group, requires that no two nodes have the role at once. A node that a pause or a rest has held up
-    /// does not count until it has run for as long again, because it cannot print earlier.
-    ///
-    /// # Panics
-    /// If the program has no such role yet.
-    #[track_caller]
-    pub fn unique_role(mut self, name: &str) -> Self {
-        self.role_mut(name).is_unique = true;
-        self
-    }
-
-    /// Requires that a node has a [role](Self::role) within this time after the faults.
-    ///
-    /// # Panics
-    /// If the program has no such role yet.
-    #[track_caller]
-    pub fn required_role(mut self, name: &str, within: Span) -> Self {
-        self.role_mut(name).required_within = Some(within);
-        self
-    }
-
-    #[track_caller]
-    fn role_mut(&mut self, name: &str) -> &mut Role {
-        match self.roles.iter_mut().find(|role| role.name == name) {
-            Some(role) => role,
-            None => panic!("the program has no role `{name}`; call `role` first"),
-        }
-    }
-}
-
 /// Returns true if a healed node has the role, or another running node that still reaches a healed one. The healed nodes have no
 /// reason to replace such a holder.
-pub(super) fn has_holder<M: RunsPrograms>(healed: Cluster<'_, M>, role: &str) -> bool {
+pub(crate) fn has_holder<M: RunsPrograms>(healed: Cluster<'_, M>, role: &str) -> bool {
     let view = healed.view();
     view.nodes().iter().any(|node| {
         let process = ProcessId::main(node);
@@ -76,25 +37,25 @@ pub(super) fn has_holder<M: RunsPrograms>(healed: Cluster<'_, M>, role: &str) ->
     })
 }
 
-pub(super) struct ForbiddenLines {
+pub(crate) struct ForbiddenLines {
     counts: PropertyCounts,
     /// The bytes that each node has printed after its last line break.
     open_lines: BTreeMap<NodeId, Vec<u8>>,
 }
 
 impl ForbiddenLines {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self { counts: PropertyCounts::new(&NEVER_PRINTS), open_lines: BTreeMap::new() }
     }
 
     fn judge(&mut self, node: NodeId, line: &str, now: TrueTime, report: &mut Report) {
-        let version = with_history(node, |history| history.version.clone());
+        let version = read_node(node, |record| record.version().clone());
         let patterns = &version.program.forbidden_lines;
         if patterns.is_empty() {
             return;
         }
         self.counts.exercised(now);
-        with_run(|run| run.has_own_check = true);
+        note_own_check();
         let plain = COLOUR_CODE.replace_all(line, "");
         if let Some(pattern) = patterns.iter().find(|it| it.is_match(line) || it.is_match(&plain)) {
             let text = escaped(line, MAX_SHOWN_CHARS);
@@ -140,7 +101,7 @@ impl<M: RunsPrograms> Check<M> for ForbiddenLines {
     }
 }
 
-pub(super) struct UniqueRole {
+pub(crate) struct UniqueRole {
     role: &'static str,
     counts: PropertyCounts,
     /// The first node that has taken the role in each term, and the time of that.
@@ -151,7 +112,7 @@ pub(super) struct UniqueRole {
 }
 
 impl UniqueRole {
-    pub(super) fn property(role: &str) -> &'static Property {
+    pub(crate) fn property(role: &str) -> &'static Property {
         let formula = "no two nodes take the role with the same captured text; without a capture, no two running nodes have it at once";
         Property::interned(
             PropertyKind::Invariant,
@@ -161,7 +122,7 @@ impl UniqueRole {
         )
     }
 
-    pub(super) fn new(role: &'static str) -> Self {
+    pub(crate) fn new(role: &'static str) -> Self {
         let counts = PropertyCounts::new(Self::property(role));
         Self {
             role,
@@ -183,7 +144,7 @@ impl UniqueRole {
 
     fn judge_holders(&mut self, now: TrueTime, report: &mut Report) {
         let mut running = Vec::from_iter(self.holders.iter().map(|(node, since)| (*node, *since)));
-        running.retain(|(node, _)| !with_history(*node, |it| it.is_held_up(Span::nanos(now.0))));
+        running.retain(|(node, _)| !read_node(*node, |it| it.is_held_up(Span::nanos(now.0))));
         running.sort_by_key(|(_, since)| *since);
         if let [first, second, ..] = running[..] {
             self.fail([first, second], "at once", report);
@@ -204,7 +165,7 @@ impl<M: RunsPrograms> Check<M> for UniqueRole {
         };
         let now = view.now();
         let Some(Fact(action)) = M::as_fact(fact) else { return };
-        let version = with_history(node, |history| history.version.clone());
+        let version = read_node(node, |record| record.version().clone());
         let mut roles = version.program.roles.iter();
         let Some(own) = roles.find(|role| role.name == self.role) else { return };
         match action {
@@ -222,7 +183,7 @@ impl<M: RunsPrograms> Check<M> for UniqueRole {
             Action::ChangedRole { name, has_role } if *name == self.role => {
                 if *has_role {
                     self.counts.exercised(now);
-                    with_run(|run| run.has_own_check = true);
+                    note_own_check();
                     self.holders.insert(node, now);
                 } else {
                     // The check after this step would miss a role that has also begun in it.

@@ -1,14 +1,14 @@
 //! Finds the commands in a folder.
 
+use super::location::is_executable;
+use super::program::{Program, ReadySign};
 use crate::kernel::files::OUTPUT_FOLDER;
-use crate::node::location::is_executable;
-use crate::node::program::{Program, ReadySign};
 use interregnum_core::Span;
 use interregnum_sim::scenario::{CommandKind, nearest_name};
 use std::path::Path;
 
 /// The kind of the node that has only commands.
-pub(in crate::node) const COMMANDS_KIND: &str = "commands";
+pub(crate) const COMMANDS_KIND: &str = "commands";
 /// Commands for Antithesis may find their helpers by this path.
 const TEMPLATES_FOLDER: &str = "/opt/antithesis/test/v1";
 const HELPER_PREFIX: &str = "helper_";
@@ -17,12 +17,12 @@ const STOP_FAULTS_SCRIPT: &str = "#!/bin/sh\nseconds=${1:?needs a number of seco
     echo \"{\\\"interregnum_stop_faults\\\": \\\"${seconds%s}s\\\"}\" >>/dev/assertions\n";
 
 #[derive(Clone, Debug)]
-pub(in crate::node) struct Commands {
+pub(crate) struct Commands {
     /// The path at which the node sees them.
-    pub(in crate::node) folder: String,
+    pub(crate) folder: String,
     /// In the order of the alphabet.
-    pub(in crate::node) names: Vec<&'static str>,
-    pub(in crate::node) time_limit: Span,
+    pub(crate) names: Vec<&'static str>,
+    pub(crate) time_limit: Span,
 }
 
 impl Default for Commands {
@@ -68,11 +68,11 @@ impl Program {
         Self { ready: Some(ReadySign::SetupComplete), ..self }
     }
 
-    pub(in crate::node) fn has_binary(&self) -> bool {
+    pub(crate) fn has_binary(&self) -> bool {
         !self.name.as_os_str().is_empty() || self.commands.names.is_empty()
     }
 
-    pub(in crate::node) fn add_commands(&mut self, folder: &Path) -> Result<(), String> {
+    pub(crate) fn add_commands(&mut self, folder: &Path) -> Result<(), String> {
         let describe = |error| format!("the folder `{}` cannot be read: {error}", folder.display());
         let real = folder.canonicalize().map_err(describe)?;
         let mut names = Vec::new();

@@ -5,12 +5,12 @@ use crate::tracer::Processor;
 use std::path::{Path, PathBuf};
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Container {
-    pub(super) root: Option<PathBuf>,
-    pub(super) user: Option<String>,
+pub(crate) struct Container {
+    pub(crate) root: Option<PathBuf>,
+    pub(crate) user: Option<String>,
     /// An absolute path.
-    pub(super) working_folder: Option<String>,
-    pub(super) has_real_processor: bool,
+    pub(crate) working_folder: Option<String>,
+    pub(crate) has_real_processor: bool,
 }
 
 /// # A root folder
@@ -43,7 +43,7 @@ impl Program {
     }
 
     /// Returns the absolute path that a path in the working folder stands for.
-    pub(super) fn path_of(&self, path: &Path) -> String {
+    pub(crate) fn path_of(&self, path: &Path) -> String {
         let folder = self.container.working_folder.as_deref().unwrap_or_default();
         path_in_node(&Path::new(folder).join(path))
     }
@@ -51,7 +51,7 @@ impl Program {
 
 impl Container {
     /// Takes the settings that an upgrade or a planted bug has not made itself.
-    pub(super) fn inherit(&mut self, first: &Self) {
+    pub(crate) fn inherit(&mut self, first: &Self) {
         self.root = self.root.take().or_else(|| first.root.clone());
         self.user = self.user.take().or_else(|| first.user.clone());
         self.working_folder = self.working_folder.take().or_else(|| first.working_folder.clone());
@@ -59,7 +59,7 @@ impl Container {
     }
 
     /// Makes the path of the root folder absolute.
-    pub(super) fn locate_root(&mut self) -> Result<(), String> {
+    pub(crate) fn locate_root(&mut self) -> Result<(), String> {
         let Some(root) = &mut self.root else { return Ok(()) };
         let describe =
             |error| format!("the root folder `{}` cannot be read: {error}", root.display());
@@ -76,13 +76,13 @@ impl Container {
     }
 
     /// Returns `None` for the user `node`.
-    pub(super) fn user(&self) -> Option<String> {
+    pub(crate) fn user(&self) -> Option<String> {
         // An image without a user has the empty name.
         let user = self.user.clone().filter(|user| !user.is_empty());
         user.or_else(|| self.root.is_some().then(|| "0".to_owned()))
     }
 
-    pub(super) fn processor(&self) -> Processor {
+    pub(crate) fn processor(&self) -> Processor {
         if self.has_real_processor { Processor::Real } else { Processor::usual() }
     }
 }

@@ -1,12 +1,12 @@
 //! The programs of a node once their binaries are found, and what each life begins with.
 
-use super::assertions::OUTPUT_VARIABLE;
 use super::location::{Location, is_executable};
 use super::program::{FirstFile, Occasion, Program, ReadySign};
 use super::template::host_name;
 use crate::Hosts;
 use crate::kernel::files::{ASSERTIONS_PATH, HOME, Layout, OUTPUT_FOLDER, PreparedFiles};
 use crate::kernel::{Launch, USER_NAME};
+use crate::node::life::assertions::OUTPUT_VARIABLE;
 use interregnum_core::{Life, NodeId, NodeSet};
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
@@ -15,10 +15,10 @@ use std::sync::{Arc, Mutex};
 
 const SYSTEM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-/// The configuration of a [`Process`](super::Process).
+/// The configuration of a [`Process`](crate::Process).
 pub struct Config {
-    pub(super) installation: Installation,
-    pub(super) kinds: Vec<(&'static str, NodeSet)>,
+    pub(crate) installation: Installation,
+    pub(crate) kinds: Vec<(&'static str, NodeSet)>,
 }
 
 impl Debug for Config {
@@ -29,7 +29,7 @@ impl Debug for Config {
 
 impl Config {
     /// Panics if a placeholder names an unknown kind or host. Only a whole test knows those.
-    pub(super) fn new(
+    pub(crate) fn new(
         installation: &Installation,
         node: NodeId,
         kinds: Vec<(&'static str, NodeSet)>,
@@ -51,21 +51,21 @@ impl Config {
 
 /// A program and its replacements. The first one is the program itself.
 #[derive(Clone)]
-pub(super) struct Installation(Vec<Arc<Version>>);
+pub(crate) struct Installation(Vec<Arc<Version>>);
 
 type Prepared = Result<Arc<PreparedFiles>, String>;
 
-pub(super) struct Version {
-    pub(super) occasion: Occasion,
-    pub(super) program: Program,
+pub(crate) struct Version {
+    pub(crate) occasion: Occasion,
+    pub(crate) program: Program,
     /// The path of the program in the node.
     path: String,
     /// The result of the preparation of each node that has needed it so far, for each number of nodes.
-    pub(super) prepared: Mutex<BTreeMap<(NodeId, u32), Prepared>>,
+    pub(crate) prepared: Mutex<BTreeMap<(NodeId, u32), Prepared>>,
 }
 
 impl Installation {
-    pub(super) fn of(program: Program) -> Result<Self, String> {
+    pub(crate) fn of(program: Program) -> Result<Self, String> {
         let mut installation = Self(Vec::new());
         installation.add(Occasion::default(), program)?;
         Ok(installation)
@@ -116,7 +116,7 @@ impl Installation {
     }
 
     /// Fails if the first files and the mounts of the program contradict each other.
-    pub(super) fn with_valid_layout(self) -> Result<Self, String> {
+    pub(crate) fn with_valid_layout(self) -> Result<Self, String> {
         let program = &self.0[0].program;
         let first_files = program.files.keys().map(|path| (path.clone(), Vec::new())).collect();
         let mounts = Vec::from_iter(program.mounts.clone());
@@ -127,11 +127,11 @@ impl Installation {
         Ok(self)
     }
 
-    pub(super) fn versions(&self) -> &[Arc<Version>] {
+    pub(crate) fn versions(&self) -> &[Arc<Version>] {
         &self.0
     }
 
-    pub(super) fn version_in(&self, life: Life, planted_bug: Option<&str>) -> Arc<Version> {
+    pub(crate) fn version_in(&self, life: Life, planted_bug: Option<&str>) -> Arc<Version> {
         let applies = |version: &&Arc<Version>| {
             let occasion = version.occasion;
             occasion.first_life <= life.0
@@ -155,11 +155,11 @@ fn mounted_path(program: &Program, path: &str) -> Option<PathBuf> {
 }
 
 impl Version {
-    pub(super) const fn is_upgrade(&self) -> bool {
+    pub(crate) const fn is_upgrade(&self) -> bool {
         self.occasion.first_life > 1
     }
 
-    pub(super) fn launch(&self, hosts: &Hosts, seed: u64) -> Result<Launch, String> {
+    pub(crate) fn launch(&self, hosts: &Hosts, seed: u64) -> Result<Launch, String> {
         let mut command = vec![self.path.clone()];
         for argument in &self.program.arguments {
             command.push(argument.fill(hosts, hosts.own)?);
@@ -208,7 +208,7 @@ impl Version {
         })
     }
 
-    pub(super) fn further_names(&self, hosts: &Hosts, node: NodeId) -> Result<Vec<String>, String> {
+    pub(crate) fn further_names(&self, hosts: &Hosts, node: NodeId) -> Result<Vec<String>, String> {
         let mut names = Vec::new();
         for template in &self.program.host_names {
             let name = template.fill(hosts, node)?;
@@ -233,7 +233,7 @@ impl Version {
         format!("{folder}:{SYSTEM_PATH}")
     }
 
-    pub(super) fn layout(&self, hosts: &Hosts) -> Result<Layout, String> {
+    pub(crate) fn layout(&self, hosts: &Hosts) -> Result<Layout, String> {
         let mut first_files = Vec::new();
         for (path, file) in &self.program.files {
             let bytes = match file {

@@ -14,15 +14,15 @@ const INSTALLED_NAMES: [&str; 9] =
     ["bin", "conf", "etc", "include", "pyvenv.cfg", "release", "sbin", "share", "ssl"];
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Location {
+pub(crate) struct Location {
     /// The path of the program in the node.
-    pub(super) path: String,
+    pub(crate) path: String,
     /// A path in the node, and the real binary or the folder of an installation that belongs there.
     mount: Option<(String, PathBuf)>,
 }
 
 impl Location {
-    pub(super) fn find(name: &Path) -> Result<Self, String> {
+    pub(crate) fn find(name: &Path) -> Result<Self, String> {
         let shown = name.display();
         let real = if name.components().count() == 1 {
             search(name).ok_or_else(|| {
@@ -50,7 +50,7 @@ impl Location {
     }
 
     /// Returns the real files and folders that the program needs, each after its path in the node.
-    pub(super) fn mounts(&self) -> io::Result<Vec<(String, PathBuf)>> {
+    pub(crate) fn mounts(&self) -> io::Result<Vec<(String, PathBuf)>> {
         let Some((seen, real)) = &self.mount else { return Ok(Vec::new()) };
         if !real.is_dir() {
             return Ok(vec![(seen.clone(), real.clone())]);
@@ -94,7 +94,7 @@ impl Location {
     }
 }
 
-pub(super) fn search(name: &Path) -> Option<PathBuf> {
+pub(crate) fn search(name: &Path) -> Option<PathBuf> {
     let mut folders = Vec::from_iter(env::split_paths(&env::var_os("PATH").unwrap_or_default()));
     folders.extend(["/usr/sbin", "/sbin"].map(PathBuf::from));
     folders.into_iter().map(|folder| folder.join(name)).find(|path| is_executable(path))
@@ -104,7 +104,7 @@ fn is_of_system(path: &Path) -> bool {
     SYSTEM_FOLDERS.iter().any(|folder| path.starts_with(folder))
 }
 
-pub(super) fn is_executable(path: &Path) -> bool {
+pub(crate) fn is_executable(path: &Path) -> bool {
     path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
 }
 

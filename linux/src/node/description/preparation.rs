@@ -4,11 +4,11 @@
 //! makes it only once.
 
 use super::installation::Version;
-use super::last_lines::LastLines;
-use super::lines::{Line, OpenLine};
 use super::program::{Program, parse};
 use crate::kernel::files::{DiskChange, Files, Leftovers, PreparedFiles};
 use crate::kernel::{Ending, Kernel, Output};
+use crate::node::logs::last_lines::LastLines;
+use crate::node::logs::lines::{Line, OpenLine};
 use crate::{Computers, Hosts};
 use interregnum_core::{DiskImage, DiskOutcome, Life, LocalTime, Span, WallTime};
 use interregnum_sim::run::stored_text::Statement;
@@ -38,7 +38,7 @@ impl Program {
 
 impl Version {
     /// An error continues the name of the node.
-    pub(super) fn prepared_files(&self, hosts: &Hosts) -> Result<Arc<PreparedFiles>, String> {
+    pub(crate) fn prepared_files(&self, hosts: &Hosts) -> Result<Arc<PreparedFiles>, String> {
         if self.program.preparation.is_empty() {
             return Ok(Arc::default());
         }

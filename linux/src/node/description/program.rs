@@ -2,7 +2,6 @@
 
 use super::commands::Commands;
 use super::container::Container;
-use super::machine::MAX_START_TIME;
 use super::template::Template;
 use crate::kernel::files::HOME;
 use interregnum_core::Span;
@@ -11,6 +10,9 @@ use regex_lite::Regex;
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
+
+/// The default of the time within which each program must be ready, from the start of a run and from the end of its faults.
+pub(crate) const MAX_START_TIME: Span = Span::secs(60);
 
 /// An unchanged Linux program with its arguments, environment and first files. By default, it runs in `/home/node`.
 ///
@@ -47,44 +49,44 @@ use std::sync::Arc;
 #[must_use]
 pub struct Program {
     /// Empty if the node has only commands.
-    pub(super) name: PathBuf,
-    pub(super) arguments: Vec<Template>,
-    pub(super) environment: BTreeMap<String, Template>,
+    pub(crate) name: PathBuf,
+    pub(crate) arguments: Vec<Template>,
+    pub(crate) environment: BTreeMap<String, Template>,
     /// By their absolute paths.
-    pub(super) files: BTreeMap<String, FirstFile>,
+    pub(crate) files: BTreeMap<String, FirstFile>,
     /// The real paths, by those that the node sees.
-    pub(super) mounts: BTreeMap<String, PathBuf>,
-    pub(super) processors: u8,
-    pub(super) container: Container,
-    pub(super) level: Level,
-    pub(super) ready: Option<ReadySign>,
+    pub(crate) mounts: BTreeMap<String, PathBuf>,
+    pub(crate) processors: u8,
+    pub(crate) container: Container,
+    pub(crate) level: Level,
+    pub(crate) ready: Option<ReadySign>,
     /// Without a sign, the node counts as ready after this time.
-    pub(super) assumed_start_time: Span,
+    pub(crate) assumed_start_time: Span,
     /// The time within which it must give that sign.
-    pub(super) max_start_time: Span,
-    pub(super) has_faults_at_start: bool,
-    pub(super) is_client: bool,
+    pub(crate) max_start_time: Span,
+    pub(crate) has_faults_at_start: bool,
+    pub(crate) is_client: bool,
     /// True on the node of the commands.
-    pub(super) serves_commands: bool,
-    pub(super) roles: Vec<Role>,
-    pub(super) is_restarted: bool,
-    pub(super) may_finish: bool,
-    pub(super) replacements: Vec<(Occasion, Program)>,
-    pub(super) host_names: Vec<Template>,
-    pub(super) forbidden_lines: Vec<Regex>,
-    pub(super) commands: Commands,
+    pub(crate) serves_commands: bool,
+    pub(crate) roles: Vec<Role>,
+    pub(crate) is_restarted: bool,
+    pub(crate) may_finish: bool,
+    pub(crate) replacements: Vec<(Occasion, Program)>,
+    pub(crate) host_names: Vec<Template>,
+    pub(crate) forbidden_lines: Vec<Regex>,
+    pub(crate) commands: Commands,
     /// The words of a command line. Empty if there is no preparation.
-    pub(super) preparation: Vec<Template>,
+    pub(crate) preparation: Vec<Template>,
     /// The kinds and commands for which the first start waits.
-    pub(super) awaited: Vec<String>,
+    pub(crate) awaited: Vec<String>,
     /// It counts from the beginning of the faults.
-    pub(super) start_delay: Option<Span>,
-    pub(super) removing_command: Option<String>,
+    pub(crate) start_delay: Option<Span>,
+    pub(crate) removing_command: Option<String>,
 }
 
 /// The way in which a program shows that it is ready.
 #[derive(Clone, Debug)]
-pub(super) enum ReadySign {
+pub(crate) enum ReadySign {
     Line(Regex),
     Port(u16),
     SetupComplete,
@@ -92,7 +94,7 @@ pub(super) enum ReadySign {
 
 impl ReadySign {
     /// Continues the name of a program that has not given the sign.
-    pub(super) fn describe_lack(&self) -> String {
+    pub(crate) fn describe_lack(&self) -> String {
         match self {
             Self::Line(_) => "does not print the line of `ready_when_prints`".to_owned(),
             Self::Port(port) => format!("does not listen on the port {port}"),
@@ -102,29 +104,29 @@ impl ReadySign {
 }
 
 #[derive(Clone, Debug)]
-pub(super) enum FirstFile {
+pub(crate) enum FirstFile {
     Text(Template),
     Raw(Arc<[u8]>),
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Role {
-    pub(super) name: &'static str,
-    pub(super) begins: Regex,
-    pub(super) ends: Regex,
-    pub(super) is_unique: bool,
-    pub(super) required_within: Option<Span>,
+pub(crate) struct Role {
+    pub(crate) name: &'static str,
+    pub(crate) begins: Regex,
+    pub(crate) ends: Regex,
+    pub(crate) is_unique: bool,
+    pub(crate) required_within: Option<Span>,
 }
 
 impl Role {
     /// Returns the text of the first group of `begins` that takes part in its match.
-    pub(super) fn term_in<'l>(&self, line: &'l str) -> Option<&'l str> {
+    pub(crate) fn term_in<'l>(&self, line: &'l str) -> Option<&'l str> {
         let groups = self.begins.captures(line)?;
         groups.iter().skip(1).flatten().next().map(|group| group.as_str())
     }
 
     /// Returns true for a line such as `follower -> leader`. It ends the role, although its author probably means the opposite.
-    pub(super) fn is_ambiguous(&self, line: &str) -> bool {
+    pub(crate) fn is_ambiguous(&self, line: &str) -> bool {
         let Some(beginning) = self.begins.find(line) else { return false };
         self.ends.find_iter(line).last().is_some_and(|end| end.end() <= beginning.start())
     }
@@ -132,9 +134,9 @@ impl Role {
 
 /// The lives in which a program runs. Of several that apply, the greatest one counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Occasion {
-    pub(super) planted_bug: Option<&'static str>,
-    pub(super) first_life: u32,
+pub(crate) struct Occasion {
+    pub(crate) planted_bug: Option<&'static str>,
+    pub(crate) first_life: u32,
 }
 
 impl Program {
@@ -426,7 +428,7 @@ impl<F: Fn(u8) -> Program> ProgramOfEachNode for F {
 }
 
 #[track_caller]
-pub(super) fn parse(place: &str, text: &str, raw_method: &str) -> Template {
+pub(crate) fn parse(place: &str, text: &str, raw_method: &str) -> Template {
     match Template::parse(text) {
         Ok(template) => template,
         Err(mistake) => panic!("in {place}, {mistake} (`{raw_method}` keeps all braces as text)"),
@@ -434,7 +436,7 @@ pub(super) fn parse(place: &str, text: &str, raw_method: &str) -> Template {
 }
 
 #[track_caller]
-pub(super) fn compile(pattern: &str) -> Regex {
+pub(crate) fn compile(pattern: &str) -> Regex {
     match Regex::new(pattern) {
         Ok(regex) => regex,
         Err(mistake) => panic!("`{pattern}` is no regular expression: {mistake}"),
@@ -442,7 +444,7 @@ pub(super) fn compile(pattern: &str) -> Regex {
 }
 
 /// Returns an absolute path without `.` and `..`.
-pub(super) fn path_in_node(path: &Path) -> String {
+pub(crate) fn path_in_node(path: &Path) -> String {
     let mut absolute = PathBuf::from(HOME);
     for component in path.components() {
         match component {

@@ -1,4 +1,4 @@
-//! Texts that name nodes with placeholders. [`Program`](super::Program) describes their forms.
+//! Texts that name nodes with placeholders. [`Program`](crate::Program) describes their forms.
 
 use crate::Hosts;
 use interregnum_core::{NodeId, NodeSet};
@@ -13,7 +13,7 @@ const FIELDS: [(&str, Field); 4] = [
 const EACH_FORM: &str = "`{each KIND SEPARATOR:TEXT}`";
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Template(Vec<Part>);
+pub(crate) struct Template(Vec<Part>);
 
 #[derive(Clone, Debug)]
 enum Part {
@@ -37,12 +37,12 @@ enum Field {
 }
 
 impl Template {
-    pub(super) fn parse(text: &str) -> Result<Self, String> {
+    pub(crate) fn parse(text: &str) -> Result<Self, String> {
         Self::parse_within(text, false)
     }
 
     /// Returns a text in which nothing is a placeholder.
-    pub(super) fn raw(text: &str) -> Self {
+    pub(crate) fn raw(text: &str) -> Self {
         Self(vec![Part::Text(text.to_owned())])
     }
 
@@ -67,7 +67,7 @@ impl Template {
     }
 
     /// Returns the text for a node. It fails if a placeholder names an unknown kind or host.
-    pub(super) fn fill(&self, hosts: &Hosts, node: NodeId) -> Result<String, String> {
+    pub(crate) fn fill(&self, hosts: &Hosts, node: NodeId) -> Result<String, String> {
         let mut filled = String::new();
         for part in &self.0 {
             match part {
@@ -100,7 +100,7 @@ impl Field {
 }
 
 /// Returns a name such as `db-0`. A spare has no kind, and only a name such as `n3`.
-pub(super) fn host_name(hosts: &Hosts, node: NodeId) -> String {
+pub(crate) fn host_name(hosts: &Hosts, node: NodeId) -> String {
     match place_in_kind(hosts, node) {
         Some((kind, index)) => format!("{kind}-{index}"),
         None => node.to_string(),

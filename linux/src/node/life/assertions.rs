@@ -3,11 +3,12 @@
 //! An SDK reports each assertion when it is first true and when it is first false. Most also list all assertions of a program at its
 //! start, in lines whose `hit` is false.
 
-use super::facts::{Action, MAX_SHOWN_CHARS, report};
-use super::lines::{OpenLine, escaped};
+use super::facts::{Action, report};
 use super::machine::Process;
 use super::run::with_run;
 use crate::kernel::files::ASSERTIONS_PATH;
+use crate::node::checks::coverage::note_own_check;
+use crate::node::logs::lines::{MAX_SHOWN_CHARS, OpenLine, escaped};
 use interregnum_core::{Assertion, Context};
 use interregnum_sim::check::Property;
 use interregnum_sim::scenario::Duration;
@@ -18,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 /// The variable that tells an SDK where to write.
-pub(super) const OUTPUT_VARIABLE: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
+pub(crate) const OUTPUT_VARIABLE: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
 /// The variable that tells `interregnum-assertions` the name of the planted bug.
 pub(super) const BUG_VARIABLE: &str = "INTERREGNUM_PLANTED_BUG";
 /// The SDK for Python prints this on the standard output, which a client otherwise has only for its replies.
@@ -103,7 +104,7 @@ impl Assertions {
             let status = line.antithesis_setup.and_then(|setup| setup.status);
             self.is_setup_complete |= status.as_deref() == Some("complete");
             if let Some(Duration(length)) = line.interregnum_stop_faults {
-                with_run(|run| run.agenda.fault_break = Some(length));
+                with_run(|run| run.agenda.request_fault_break(length));
             }
             let Some(assertion) = line.antithesis_assert else { continue };
             let message = escaped(&assertion.message, MAX_MESSAGE_CHARS);
@@ -193,7 +194,7 @@ impl SdkAssertion {
         let name = lasting_name(Assertion::Always, message);
         // This only counts the assertion. The supervisor reports a failure, because it can add the location and the details.
         cx.always(true, name);
-        with_run(|run| run.has_own_check = true);
+        note_own_check();
         if holds {
             return;
         }

@@ -1,12 +1,14 @@
 //! A program that performs the requests of a workload. It reads each one from its standard input, and prints the reply.
 
 use super::assertions::SDK_GREETING;
+use super::endings::{MIN_DOWN_TIME, RESTART_DELAY};
 use super::facts::{Action, report};
-use super::lines::OpenLine;
-use super::machine::{MIN_DOWN_TIME, Process, RESTART_DELAY};
-use super::run::{with_history, with_run};
-use super::template::host_name;
+use super::machine::Process;
+use super::run::nodes::NodeRecord;
+use super::run::{with_node, with_run};
 use crate::Hosts;
+use crate::node::description::template::host_name;
+use crate::node::logs::lines::OpenLine;
 use interregnum_core::{CallId, Context, NodeId, Span};
 use interregnum_workloads::{
     Printed, Reply, Request, SETUP_CLIENT, Text, parse_line, request_line,
@@ -16,7 +18,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The kind of the nodes that run the client program.
-pub(super) const CLIENT_KIND: &str = "client";
+pub(crate) const CLIENT_KIND: &str = "client";
 /// A client that needs longer for one request is restarted. Many libraries wait without end on a connection that has died.
 pub(super) const MAX_BUSY_TIME: Span = Span::secs(10);
 const INIT_ID: u64 = 1;
@@ -208,7 +210,7 @@ impl Process {
 
     pub(super) fn note_work_of_client(&self) {
         if self.client.is_some() {
-            with_history(self.node(), |history| history.has_worked_as_client = true);
+            with_node(self.node(), NodeRecord::on_work_as_client);
         }
     }
 }

@@ -1,13 +1,13 @@
 //! Starts and ends the commands in one life of a node.
 
+use super::facts::{Action, report};
+use super::machine::Process;
+use super::run::start_order::Departure;
+use super::run::with_run;
 use crate::kernel::files::HISTORY_PATH;
 use crate::kernel::{Ending, JobId};
-use crate::node::facts::{Action, report};
-use crate::node::last_lines::LastLines;
-use crate::node::lines::{Line, OpenLine};
-use crate::node::machine::Process;
-use crate::node::run::with_run;
-use crate::node::start_order::Departure;
+use crate::node::logs::last_lines::LastLines;
+use crate::node::logs::lines::{Line, OpenLine};
 use interregnum_core::Context;
 use interregnum_sim::run::stored_text::Statement;
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 const HISTORY_VARIABLE: &str = "INTERREGNUM_HISTORY";
 
 #[derive(Default)]
-pub(in crate::node) struct Runner {
+pub(super) struct Runner {
     running: BTreeMap<JobId, Running>,
 }
 
@@ -27,10 +27,7 @@ struct Running {
 
 impl Process {
     /// Starts the commands whose turn has come, and kills those that are over their limit. An error continues the name of the node.
-    pub(in crate::node) fn follow_agenda(
-        &mut self,
-        cx: &mut Context<'_, Self>,
-    ) -> Result<(), String> {
+    pub(super) fn follow_agenda(&mut self, cx: &mut Context<'_, Self>) -> Result<(), String> {
         if self.version.program.commands.names.is_empty() {
             return Ok(());
         }
@@ -77,7 +74,7 @@ impl Process {
     }
 
     /// Ignores the output of a child that has outlived its command.
-    pub(in crate::node) fn on_output_of_command(
+    pub(super) fn on_output_of_command(
         &mut self,
         job: JobId,
         bytes: &[u8],
@@ -93,7 +90,7 @@ impl Process {
         }
     }
 
-    pub(in crate::node) fn on_end_of_command(
+    pub(super) fn on_end_of_command(
         &mut self,
         job: JobId,
         ending: Ending,
@@ -131,7 +128,7 @@ impl Process {
     }
 
     /// Call this when the life ends.
-    pub(in crate::node) fn abandon_commands(&self) {
+    pub(super) fn abandon_commands(&self) {
         with_run(|run| run.agenda.drop_waiting(self.node()));
         for running in self.runner.running.values() {
             with_run(|run| run.agenda.on_end((self.node(), running.name), false));

@@ -2,24 +2,22 @@
 //!
 //! Each printed line is a fact. So it has its place among the packets and writes of a step, and a crash before it drops it.
 
-use super::lines::{Line, escaped};
 use super::machine::Process;
+use super::mixed::RunsPrograms;
 use crate::kernel::files::{Record, Ticket, within_home};
+use crate::node::logs::lines::{Line, MAX_SHOWN_CHARS, escaped};
 use interregnum_core::{
     Activity, Context, DiskImage, Fingerprint, FingerprintHasher, SlotContent, StableHash,
 };
 use std::fmt::{self, Debug};
 
-/// The most characters of a line in traces and messages. Logs and properties get all of it.
-pub(super) const MAX_SHOWN_CHARS: usize = 500;
-
 /// Something that a program has done.
 #[derive(Clone, StableHash)]
-pub struct Fact(pub(super) Action);
+pub struct Fact(pub(crate) Action);
 
 /// The texts continue the name of the program, as in "exits with status 1".
 #[derive(Clone, StableHash)]
-pub(super) enum Action {
+pub(crate) enum Action {
     Printed(Line),
     /// Further bytes of a line that has no end yet. The log gets them if a crash or the end of the run comes first.
     Unfinished(Bytes),
@@ -59,7 +57,7 @@ pub(super) enum Action {
 
 impl Action {
     /// Returns what the steps and the log of a failure show of it.
-    pub(super) fn activity(&self) -> Option<Activity> {
+    pub(crate) fn activity(&self) -> Option<Activity> {
         match self {
             Self::Printed(line) => Some(Activity::Prints(line.text().to_owned())),
             Self::Notable(what) | Self::Failed(what) | Self::LostChild { what, .. } => {
@@ -76,8 +74,15 @@ impl Action {
     }
 }
 
+pub(crate) fn line_in<M: RunsPrograms>(fact: &M::Fact) -> Option<&Line> {
+    match M::as_fact(fact)? {
+        Fact(Action::Printed(line)) => Some(line),
+        _ => None,
+    }
+}
+
 /// Passes an action to the checks, and to the reader of a failure.
-pub(super) fn report(action: Action, cx: &mut Context<'_, Process>) {
+pub(crate) fn report(action: Action, cx: &mut Context<'_, Process>) {
     if cx.preview().tells_activities
         && let Some(activity) = action.activity()
     {
@@ -87,7 +92,7 @@ pub(super) fn report(action: Action, cx: &mut Context<'_, Process>) {
 }
 
 #[derive(Clone)]
-pub(super) struct Bytes(pub(super) Vec<u8>);
+pub(crate) struct Bytes(pub(crate) Vec<u8>);
 
 impl StableHash for Bytes {
     fn fold(&self, into: &mut FingerprintHasher) {
@@ -128,7 +133,7 @@ impl Debug for Wake {
 
 /// A part of the files on the simulated disk.
 #[derive(Clone, StableHash)]
-pub struct FileRecord(pub(super) Record);
+pub struct FileRecord(pub(crate) Record);
 
 impl Debug for FileRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -138,7 +143,7 @@ impl Debug for FileRecord {
 
 /// The name of a sync.
 #[derive(Clone, StableHash)]
-pub struct FileTicket(pub(super) Ticket);
+pub struct FileTicket(pub(crate) Ticket);
 
 impl Debug for FileTicket {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -151,7 +156,7 @@ impl Debug for FileTicket {
 }
 
 /// Returns a disk with the records that `open` finds inside those of a machine.
-pub(super) fn unwrap_disk<R>(
+pub(crate) fn unwrap_disk<R>(
     disk: &DiskImage<R>,
     open: impl Fn(&R) -> Option<&FileRecord>,
 ) -> DiskImage<Record> {

@@ -9,34 +9,35 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-pub(super) const LOG: &str = "log.txt";
-pub(super) const CALLS: &str = "calls.txt";
+pub(crate) const LOG: &str = "log.txt";
+pub(crate) const CALLS: &str = "calls.txt";
 
 /// Each copy takes as much space as the files of its node.
 const MAX_SAVED_POWER_FAILURES: usize = 4;
 
-pub(super) fn are_calls_wanted() -> bool {
+pub(crate) fn are_calls_wanted() -> bool {
     std::env::var_os("INTERREGNUM_CALLS").is_some_and(|value| !value.is_empty() && value != "0")
 }
 
-pub(super) struct Evidence {
+pub(crate) struct Evidence {
     folder: PathBuf,
     /// True once a machine that is dropped holds the last state of its node's files.
-    pub(super) is_run_over: bool,
+    is_run_over: bool,
     lists: BTreeMap<PathBuf, BufWriter<File>>,
     /// For each host, the folders with its files after its latest power failures.
     after_power_failures: BTreeMap<String, Vec<PathBuf>>,
     inputs: RunInputs,
     /// The node and the time of the core files that are still to be written.
-    pub(super) wanted_cores: Option<(NodeId, Span)>,
+    wanted_cores: Option<(NodeId, Span)>,
     /// True after the first error, which is the only one that is shown.
     has_failed: bool,
 }
 
 impl Evidence {
-    pub(super) fn new(folder: &Path) -> Self {
+    pub(crate) fn new(folder: &Path) -> Self {
         Self {
             folder: folder.to_owned(),
             is_run_over: false,
@@ -48,8 +49,23 @@ impl Evidence {
         }
     }
 
+    pub(crate) const fn is_run_over(&self) -> bool {
+        self.is_run_over
+    }
+
+    pub(crate) const fn request_cores(&mut self, node: NodeId, at: Span) {
+        self.wanted_cores = Some((node, at));
+    }
+
+    /// Returns the time of the requested core files if they are of this node and lie in this period. It does so only once.
+    pub(crate) fn take_due_cores(&mut self, node: NodeId, period: Range<Span>) -> Option<Span> {
+        let (_, at) =
+            self.wanted_cores.take_if(|(owner, at)| *owner == node && period.contains(at))?;
+        Some(at)
+    }
+
     /// Adds a line to [`LOG`] or [`CALLS`].
-    pub(super) fn append(&mut self, host: &str, list: &str, at: Span, text: &str) {
+    pub(crate) fn append(&mut self, host: &str, list: &str, at: Span, text: &str) {
         let line = format!("{} {}\n", timestamp(at), escaped(text, usize::MAX));
         let result = self.open(host, list).and_then(|file| file.write_all(line.as_bytes()));
         self.warn_of(result);
@@ -67,14 +83,14 @@ impl Evidence {
         }
     }
 
-    pub(super) fn save_files(&mut self, host: &str, files: &Files) {
+    pub(crate) fn save_files(&mut self, host: &str, files: &Files) {
         let folder = self.folder_of(host).join("files");
         // The machine of a node that has crashed in the last step may have saved its own view already.
         let _ = fs::remove_dir_all(&folder);
         self.warn_of(files.save(&folder));
     }
 
-    pub(super) fn save_after_power_failure(&mut self, host: &str, at: Span, files: &Files) {
+    pub(crate) fn save_after_power_failure(&mut self, host: &str, at: Span, files: &Files) {
         let name = format!("files-after-power-failure-at-{}s", timestamp(at).trim_start());
         let folder = self.folder_of(host).join(name);
         let saved = self.after_power_failures.entry(host.to_owned()).or_default();
@@ -88,7 +104,7 @@ impl Evidence {
         self.warn_of(files.save(&folder));
     }
 
-    pub(super) fn end_run(&mut self, history: Option<String>) {
+    pub(crate) fn end_run(&mut self, history: Option<String>) {
         if let Some(history) = history {
             let path = self.folder.join("history.json");
             self.warn_of(fs::create_dir_all(&self.folder).and_then(|()| fs::write(path, history)));
@@ -100,7 +116,7 @@ impl Evidence {
     }
 
     /// Call this at the end of each life. The last lives end after the run, so each call saves all that is known.
-    pub(super) fn add_inputs(&mut self, reader: &str, processor: Processor, inputs: &Inputs) {
+    pub(crate) fn add_inputs(&mut self, reader: &str, processor: Processor, inputs: &Inputs) {
         if inputs.files.is_empty() {
             return;
         }
@@ -118,7 +134,7 @@ impl Evidence {
         self.warn_of(self.inputs.save_in(&self.folder));
     }
 
-    pub(super) fn core_folder(&self, host: &str) -> PathBuf {
+    pub(crate) fn core_folder(&self, host: &str) -> PathBuf {
         self.folder_of(host).join(CORES_FOLDER)
     }
 
@@ -127,7 +143,7 @@ impl Evidence {
         self.folder.join(host.replace('/', "-"))
     }
 
-    pub(super) fn warn_of(&mut self, result: io::Result<()>) {
+    pub(crate) fn warn_of(&mut self, result: io::Result<()>) {
         if let Err(error) = result
             && !self.has_failed
         {

@@ -1,7 +1,6 @@
 //! The lines of a program that the message of a failure shows.
 
-use super::facts::MAX_SHOWN_CHARS;
-use super::lines::{Line, escaped, timestamp};
+use super::lines::{Line, MAX_SHOWN_CHARS, escaped, timestamp};
 use interregnum_core::Span;
 use interregnum_sim::run::stored_text::QuotedLine;
 use std::collections::VecDeque;
@@ -28,7 +27,7 @@ const WORDS_OF_CAUSE: [&str; 12] = [
 ];
 
 #[derive(Default)]
-pub(super) struct LastLines {
+pub(crate) struct LastLines {
     latest: VecDeque<Line>,
     /// The first lines of the latest dump.
     cause: Vec<Line>,
@@ -37,7 +36,7 @@ pub(super) struct LastLines {
 }
 
 impl LastLines {
-    pub(super) fn add(&mut self, line: Line) {
+    pub(crate) fn add(&mut self, line: Line) {
         let is_in_dump = |first: &Line| first.life == line.life && line.at <= first.at + DUMP_TIME;
         if !self.cause.first().is_some_and(is_in_dump) {
             self.cause.clear();
@@ -55,7 +54,7 @@ impl LastLines {
         self.latest.push_back(line);
     }
 
-    pub(super) fn quoted(&self) -> Vec<QuotedLine> {
+    pub(crate) fn quoted(&self) -> Vec<QuotedLine> {
         let Some(last_of_cause) = self.cause.last().filter(|_| self.dump_length > SHOWN_LINES)
         else {
             return self.latest.iter().map(|line| quote(line, line.text())).collect();

@@ -3,6 +3,9 @@
 use interregnum_core::{FingerprintHasher, Life, NodeId, Span, StableHash};
 use std::sync::Arc;
 
+/// The most characters of a line in traces and messages. Logs and properties get all of it.
+pub(crate) const MAX_SHOWN_CHARS: usize = 500;
+
 /// A line of the standard output or the standard error of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -15,12 +18,12 @@ pub struct Line {
     pub at: Span,
     text: Arc<str>,
     /// False if the program has ended before the end of the line.
-    pub(super) is_whole: bool,
-    pub(super) is_of_command: bool,
+    pub(crate) is_whole: bool,
+    pub(crate) is_of_command: bool,
 }
 
 impl Line {
-    pub(super) fn new(node: NodeId, life: Life, at: Span, bytes: &[u8]) -> Self {
+    pub(crate) fn new(node: NodeId, life: Life, at: Span, bytes: &[u8]) -> Self {
         let bytes = bytes.strip_suffix(b"\r").unwrap_or(bytes);
         Self {
             node,
@@ -32,11 +35,11 @@ impl Line {
         }
     }
 
-    pub(super) fn cut_short(self) -> Self {
+    pub(crate) fn cut_short(self) -> Self {
         Self { is_whole: false, ..self }
     }
 
-    pub(super) fn of_command(self, name: &str) -> Self {
+    pub(crate) fn of_command(self, name: &str) -> Self {
         Self { text: format!("{name}: {}", self.text).into(), is_of_command: true, ..self }
     }
 
@@ -56,11 +59,11 @@ impl StableHash for Line {
 
 /// Collects printed bytes until their line is whole.
 #[derive(Default)]
-pub(super) struct OpenLine(Vec<u8>);
+pub(crate) struct OpenLine(Vec<u8>);
 
 impl OpenLine {
     /// Returns the lines that these bytes complete.
-    pub(super) fn append(&mut self, bytes: &[u8]) -> Vec<Vec<u8>> {
+    pub(crate) fn append(&mut self, bytes: &[u8]) -> Vec<Vec<u8>> {
         let mut lines = Vec::new();
         for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
             self.0.extend(piece);
@@ -71,24 +74,24 @@ impl OpenLine {
         lines
     }
 
-    pub(super) fn bytes(&self) -> &[u8] {
+    pub(crate) fn bytes(&self) -> &[u8] {
         &self.0
     }
 
     /// Returns the last line of a program, if that has no end.
-    pub(super) fn close(&mut self) -> Option<Vec<u8>> {
+    pub(crate) fn close(&mut self) -> Option<Vec<u8>> {
         Some(std::mem::take(&mut self.0)).filter(|rest| !rest.is_empty())
     }
 }
 
 /// Returns a time in seconds, with a width that keeps the lines of a log aligned.
-pub(super) fn timestamp(at: Span) -> String {
+pub(crate) fn timestamp(at: Span) -> String {
     let micros = at.as_nanos() / 1000;
     format!("{:>4}.{:06}", micros / 1_000_000, micros % 1_000_000)
 }
 
 /// Returns text that cannot control a terminal, with at most `max_chars` characters of the original.
-pub(super) fn escaped(text: &str, max_chars: usize) -> String {
+pub(crate) fn escaped(text: &str, max_chars: usize) -> String {
     let mut shown = String::new();
     for (count, character) in text.chars().enumerate() {
         let changes_direction =

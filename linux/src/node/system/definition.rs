@@ -2,9 +2,9 @@
 
 use super::kinds::InstalledKind;
 use super::preferred_servers::PreferredServers;
-use crate::node::installation::Config;
-use crate::node::machine::Process;
-use crate::node::run::with_run;
+use crate::node::checks::coverage::SomeCheck;
+use crate::node::description::installation::Config;
+use crate::node::life::machine::Process;
 use crate::node::simulation::{REQUIRED_ROLE_PREFIX, add_programs};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{Duration, SeamTrigger};
@@ -170,24 +170,6 @@ fn nodes_without_data(system: &ProgramsSystem, setup: &Setup<'_, ProgramsSystem>
         }
     }
     nodes
-}
-
-/// Makes a run without a workload inconclusive if it has only kept its programs running.
-struct SomeCheck;
-
-impl CheckRule<Process> for SomeCheck {
-    const PROPERTIES: &[Property] = &[];
-    const EVENTS: EventKinds = EventKinds::of(&[]);
-
-    fn observe(&mut self, _: &Event<'_, Process>, _: View<'_, Process>, _: &mut Judge) {}
-
-    fn finish(&mut self, _: View<'_, Process>, judge: &mut Judge) {
-        if !with_run(|run| run.has_own_check) {
-            judge.untested(
-                "nothing checks the servers; that needs a `client`, a command that runs during or after the faults, a `unique` role, or printed lines for `never_prints`".to_owned(),
-            );
-        }
-    }
 }
 
 #[cfg(test)]

@@ -3,10 +3,10 @@
 use super::file::{CommandNode, ProgramsFile};
 use super::programs::ProgramReader;
 use crate::Hosts;
-use crate::node::client::CLIENT_KIND;
-use crate::node::commands::COMMANDS_KIND;
-use crate::node::installation::Installation;
-use crate::node::program::Program;
+use crate::node::description::commands::COMMANDS_KIND;
+use crate::node::description::installation::Installation;
+use crate::node::description::program::Program;
+use crate::node::life::client::CLIENT_KIND;
 use interregnum_core::{NodeId, NodeSet};
 use interregnum_sim::scenario::{FileTarget, suggest_name};
 use interregnum_sim::system::NodeKind;

@@ -1,7 +1,7 @@
 //! Notices a client program that ignores the server which a read prefers. The final reads may then miss a replica that has
 //! lost data. Such a client is allowed, so the result gets only a note.
 
-use crate::node::machine::Process;
+use crate::node::life::machine::Process;
 use interregnum_sim::prelude::*;
 use std::collections::BTreeMap;
 

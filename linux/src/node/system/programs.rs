@@ -3,11 +3,11 @@
 use super::file::ProgramFields;
 use crate::Hosts;
 use crate::kernel::files::hash_of_file;
-use crate::node::container::Container;
-use crate::node::installation::Installation;
-use crate::node::location::search;
-use crate::node::program::{FirstFile, Program, path_in_node};
-use crate::node::template::Template;
+use crate::node::description::container::Container;
+use crate::node::description::installation::Installation;
+use crate::node::description::location::search;
+use crate::node::description::program::{FirstFile, Program, path_in_node};
+use crate::node::description::template::Template;
 use interregnum_core::Fingerprint;
 use interregnum_sim::scenario::{Duration, Mistake, path_step};
 use std::collections::BTreeMap;

@@ -3,7 +3,7 @@
 use super::file::{ProgramFields, Server, Variant};
 use super::programs::ProgramReader;
 use crate::Hosts;
-use crate::node::program::{Program, ReadySign, Role};
+use crate::node::description::program::{Program, ReadySign, Role};
 use interregnum_core::Span;
 use interregnum_files::Level;
 use interregnum_sim::scenario::path_step;

@@ -4,7 +4,7 @@ mod ledger;
 #[cfg(test)]
 mod tests;
 
-use super::lines::{Line, escaped};
+use crate::node::logs::lines::{Line, escaped};
 use interregnum_core::{Life, NodeId};
 use ledger::{Changes, Ledger};
 use std::collections::BTreeMap;
@@ -18,7 +18,7 @@ const MAX_SHOWN_CHARS: usize = 60;
 
 /// The operations of all nodes.
 #[derive(Clone, Default)]
-pub(super) struct Ledgers(BTreeMap<NodeId, Ledger>);
+pub(crate) struct Ledgers(BTreeMap<NodeId, Ledger>);
 
 impl Debug for Ledgers {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -28,7 +28,7 @@ impl Debug for Ledgers {
 
 impl Ledgers {
     /// Returns a verdict for a wrong line, and for `@found` after an acknowledgement.
-    pub(super) fn follow(&mut self, line: &Line) -> Option<Result<(), String>> {
+    pub(crate) fn follow(&mut self, line: &Line) -> Option<Result<(), String>> {
         // A program may end in the middle of its list, after an error of its disk.
         if !line.is_whole {
             return None;
@@ -63,7 +63,7 @@ impl Ledgers {
 }
 
 /// Returns true if a line lists the data of an engine.
-pub(super) fn lists_data(line: &Line) -> bool {
+pub(crate) fn lists_data(line: &Line) -> bool {
     line.is_whole && line.text().split_ascii_whitespace().next() == Some(FOUND)
 }
 

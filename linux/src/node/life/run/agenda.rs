@@ -1,5 +1,8 @@
 //! The stages of a run with commands, and the commands that may run beside each other.
+//!
+//! The simulator chooses the times of drivers and of `anytime_` commands, because it plans and reduces them like faults.
 
+use crate::node::description::commands::Commands;
 use interregnum_core::{NodeId, NodeSet, Span};
 use interregnum_sim::check::Report;
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
@@ -29,7 +32,7 @@ enum Stage {
 }
 
 #[derive(Default)]
-pub(in crate::node) struct Agenda {
+pub(crate) struct Agenda {
     stage: Stage,
     tasks: Vec<Task>,
     /// The longest time limit of a command.
@@ -43,22 +46,38 @@ pub(in crate::node) struct Agenda {
     absent: BTreeSet<NodeId>,
     /// The time of the latest change of the stage, or of the latest start of a command.
     moved_at: Span,
-    pub(in crate::node) begun: BTreeSet<&'static str>,
-    pub(in crate::node) succeeded: BTreeSet<&'static str>,
+    begun: BTreeSet<&'static str>,
+    succeeded: BTreeSet<&'static str>,
     /// A driver that has not ended by itself. `finally_` commands rely on complete work, so they do not run then.
     unfinished_driver: Option<&'static str>,
     /// The other commands of which a start was dropped or did not end by itself.
     unfinished: BTreeSet<&'static str>,
     /// The time without faults for which a command has asked.
-    pub(in crate::node) fault_break: Option<Span>,
+    fault_break: Option<Span>,
 }
 
 impl Agenda {
-    pub(in crate::node) fn add(&mut self, node: NodeId, commands: &super::Commands) {
+    pub(crate) fn add(&mut self, node: NodeId, commands: &Commands) {
         for name in &commands.names {
             self.tasks.push((node, name));
             self.time_limit = self.time_limit.max(commands.time_limit);
         }
+    }
+
+    pub(crate) fn has_begun(&self, name: &str) -> bool {
+        self.begun.contains(name)
+    }
+
+    pub(crate) fn has_succeeded(&self, name: &str) -> bool {
+        self.succeeded.contains(name)
+    }
+
+    pub(crate) const fn request_fault_break(&mut self, length: Span) {
+        self.fault_break = Some(length);
+    }
+
+    pub(crate) const fn take_fault_break(&mut self) -> Option<Span> {
+        self.fault_break.take()
     }
 
     fn tasks_of(&self, kind: CommandKind) -> impl Iterator<Item = Task> {
@@ -69,7 +88,7 @@ impl Agenda {
         self.tasks_of(kind).filter(|(node, _)| !self.absent.contains(node))
     }
 
-    pub(super) fn set_presence(&mut self, node: NodeId, is_present: bool) {
+    pub(crate) fn set_presence(&mut self, node: NodeId, is_present: bool) {
         if is_present {
             self.absent.remove(&node);
         } else {
@@ -79,20 +98,20 @@ impl Agenda {
         }
     }
 
-    pub(in crate::node) fn request(&mut self, task: Task) {
+    pub(crate) fn request(&mut self, task: Task) {
         if !self.waiting.contains(&task) {
             self.waiting.push(task);
         }
     }
 
-    pub(super) fn drop_waiting(&mut self, node: NodeId) {
+    pub(crate) fn drop_waiting(&mut self, node: NodeId) {
         for (_, name) in self.waiting.extract_if(.., |(owner, _)| *owner == node) {
             self.unfinished.insert(name);
         }
     }
 
     /// Call this while all programs are ready. Returns true if the faults can begin.
-    pub(in crate::node) fn follow_start(&mut self, seed: u64) -> bool {
+    pub(crate) fn follow_start(&mut self, seed: u64) -> bool {
         if self.stage == Stage::Start {
             self.stage = Stage::First;
             let candidates = Vec::from_iter(self.present_tasks_of(CommandKind::First));
@@ -104,7 +123,7 @@ impl Agenda {
         self.stage == Stage::Faults
     }
 
-    pub(in crate::node) fn on_calm(&mut self, healed: NodeSet, now: Span) {
+    pub(crate) fn on_calm(&mut self, healed: NodeSet, now: Span) {
         self.stage = Stage::Calm(now);
         self.moved_at = now;
         self.tasks.retain(|(node, _)| healed.contains(*node));
@@ -117,7 +136,7 @@ impl Agenda {
     }
 
     /// Begins the last stage once the drivers have ended and the servers have recovered.
-    pub(in crate::node) fn follow_calm(&mut self, has_recovered: bool, now: Span) {
+    pub(crate) fn follow_calm(&mut self, has_recovered: bool, now: Span) {
         let Stage::Calm(since) = self.stage else { return };
         let wait = if has_recovered { MIN_CALM_TIME } else { MAX_RECOVERY_TIME };
         if !self.running.is_empty() || !self.waiting.is_empty() || now < since + wait {
@@ -145,17 +164,17 @@ impl Agenda {
     }
 
     /// Returns the time from which the limit of a command counts, if it does yet.
-    pub(super) fn start_of_limit(&self) -> Option<Span> {
+    pub(crate) fn start_of_limit(&self) -> Option<Span> {
         (self.stage != Stage::Faults).then_some(self.moved_at)
     }
 
     /// Returns true if no fault can have hit the commands that run now.
-    pub(super) const fn is_without_faults(&self) -> bool {
+    pub(crate) const fn is_without_faults(&self) -> bool {
         matches!(self.stage, Stage::First | Stage::Last)
     }
 
     /// A driver does not overtake another one, or parallel drivers could keep a serial one waiting for ever.
-    pub(super) fn take_waiting(&mut self, node: NodeId, now: Span) -> Option<&'static str> {
+    pub(crate) fn take_waiting(&mut self, node: NodeId, now: Span) -> Option<&'static str> {
         let mut has_waiting_driver = false;
         for (index, &(owner, name)) in self.waiting.iter().enumerate() {
             let is_driver = CommandKind::of(name).is_driver();
@@ -169,7 +188,7 @@ impl Agenda {
         None
     }
 
-    pub(super) fn take_due(&mut self, node: NodeId, now: Span) -> Option<&'static str> {
+    pub(crate) fn take_due(&mut self, node: NodeId, now: Span) -> Option<&'static str> {
         let is_free = self.running.is_empty();
         let (_, name) = self.due.pop_front_if(|(owner, _)| is_free && *owner == node)?;
         self.moved_at = now;
@@ -187,12 +206,12 @@ impl Agenda {
         !is_blocked && self.running.iter().filter(|(_, other)| *other == name).count() < MAX_COPIES
     }
 
-    pub(super) fn on_begin(&mut self, task: Task) {
+    pub(crate) fn on_begin(&mut self, task: Task) {
         self.running.push(task);
         self.begun.insert(task.1);
     }
 
-    pub(super) fn on_end(&mut self, task: Task, has_succeeded: bool) {
+    pub(crate) fn on_end(&mut self, task: Task, has_succeeded: bool) {
         let Some(index) = self.running.iter().position(|other| *other == task) else { return };
         let (_, name) = self.running.remove(index);
         if has_succeeded {
@@ -208,16 +227,16 @@ impl Agenda {
         self.due.is_empty() && self.running.is_empty()
     }
 
-    pub(in crate::node) fn is_over(&self) -> bool {
+    pub(crate) fn is_over(&self) -> bool {
         self.tasks.is_empty() || (self.stage == Stage::Last && self.is_idle())
     }
 
     /// A node that stays down never takes its due command, so this ends after the longest wait of a stage.
-    pub(in crate::node) fn needs_overtime(&self, now: Span) -> bool {
+    pub(crate) fn needs_overtime(&self, now: Span) -> bool {
         !self.is_over() && now <= self.moved_at + MAX_RECOVERY_TIME + self.time_limit
     }
 
-    pub(in crate::node) fn finish(&self, report: &mut Report) {
+    pub(crate) fn finish(&self, report: &mut Report) {
         use CommandKind::{Anytime, Eventually, Finally};
         let has_last_commands = self.tasks_of(Eventually).chain(self.tasks_of(Finally)).count() > 0;
         if self.lacks_driver() && has_last_commands {

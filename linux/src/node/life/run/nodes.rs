@@ -1,19 +1,10 @@
-//! What the run in the present thread knows about each program. It outlasts crashes and power failures.
+//! What a run remembers of each node from one life to the next.
 
-use super::commands::Agenda;
-use super::evidence::Evidence;
-use super::installation::Version;
-use super::last_lines::LastLines;
-use super::lines::Line;
-use super::time_shares::TimeShares;
-use crate::kernel::Ending;
-use crate::kernel::files::Layout;
+use crate::kernel::files::{Files, Layout};
 use crate::kernel::shortfalls::Shortfalls;
-use interregnum_core::{Life, NodeId, NodeSet, Span};
-use interregnum_sim::check::Failure;
-use interregnum_sim::check::common::PROGRAMS_RUN;
-use interregnum_sim::run::stored_text::Statement;
-use std::cell::RefCell;
+use crate::node::description::installation::Version;
+use crate::node::logs::lines::Line;
+use interregnum_core::{Life, NodeId, Span};
 use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
 use std::sync::Arc;
@@ -22,140 +13,114 @@ use std::sync::Arc;
 const MAX_MEBIBYTES: usize = 32;
 const MAX_LINES: usize = 250_000;
 
-thread_local! {
-    /// Each run has a thread of its own.
-    static RUN: RefCell<Run> = RefCell::default();
-}
-
+/// The nodes that run programs, from their first life on.
 #[derive(Default)]
-pub(super) struct Run {
-    pub(super) nodes: BTreeMap<NodeId, History>,
-    /// `None` unless the run is repeated for its logs and files.
-    pub(super) evidence: Option<Evidence>,
-    pub(super) time_shares: TimeShares,
-    /// The processor time of the own instructions of clients, and of servers before they were ready.
-    pub(super) other_user_time: Span,
-    pub(super) call_count: u64,
-    /// The number of processes that a fault of an instruction or `abort` has ended.
-    pub(super) crash_count: u64,
-    /// The nodes whose programs are not clients of a workload.
-    pub(super) servers: NodeSet,
-    /// The nodes from which a fault has taken synced data without a trace that their kernel could notice.
-    pub(super) with_lost_data: NodeSet,
-    pub(super) exit_count: u64,
-    /// The program with which each node begins. It is known before the first node starts.
-    pub(super) first_versions: BTreeMap<NodeId, Arc<Version>>,
-    pub(super) has_upgrade: bool,
+pub(crate) struct Nodes {
+    records: BTreeMap<NodeId, NodeRecord>,
     /// That of the first life of the first node.
-    pub(super) seed: Option<u64>,
-    /// The time of the latest step or fault, or of the end of the run.
-    pub(super) now: Span,
-    pub(super) faults_began_at: Option<Span>,
-    pub(super) agenda: Agenda,
-    pub(super) history: interregnum_workloads::History,
-    /// True once a command, an assertion or a check of lines has been put to the test.
-    pub(super) has_own_check: bool,
+    seed: Option<u64>,
 }
 
-/// An end of a program that no fault has asked for.
-#[derive(Clone, Copy)]
-pub(super) struct Exit {
-    pub(super) ending: Ending,
-    /// True if the program was ready, and its status is 0.
-    pub(super) is_orderly: bool,
-}
-
-pub(super) struct History {
-    pub(super) host: String,
+pub(crate) struct NodeRecord {
     /// The program of the latest life.
-    pub(super) version: Arc<Version>,
+    version: Arc<Version>,
+    /// The number and the layout of the latest life.
+    life: Life,
+    layout: Layout,
     /// `None` while the program waits for others.
-    pub(super) first_start_at: Option<Span>,
-    pub(super) has_been_ready: bool,
+    first_start_at: Option<Span>,
+    has_been_ready: bool,
     /// The program has become ready in spite of these, so they do not explain why a later start fails.
-    pub(super) harmless_shortfalls: Shortfalls,
+    harmless_shortfalls: Shortfalls,
     /// True while the faults wait for the node.
-    pub(super) is_awaited: bool,
-    pub(super) paused_since: Option<Span>,
+    is_awaited: bool,
+    paused_since: Option<Span>,
+    /// True from the end of a pause to the next step of the node.
+    has_resumed: bool,
     /// Until this time, pauses and rests may have delayed the lines of the node.
     held_up_until: Span,
     /// True if a client has sent a packet or answered a request. An earlier exit cannot be the effect of a fault on its servers.
-    pub(super) has_worked_as_client: bool,
-    pub(super) latest_exit: Option<Exit>,
-    /// True from the end of a pause to the next step of the node.
-    pub(super) has_resumed: bool,
-    /// The number and the layout of the latest life.
-    pub(super) latest_life: (Life, Layout),
-    /// The bytes of a line without an end, and the time of the latest ones.
-    pub(super) unfinished_line: Option<(Span, Vec<u8>)>,
-    /// The lines that no check has seen yet. If the files keep the whole step in which a crash has fallen, the lines of that step
-    /// must count, too. The next life passes them on.
-    pub(super) unseen_lines: VecDeque<Line>,
+    has_worked_as_client: bool,
+    /// The lines that have not taken effect yet. If the files keep the whole step in which a crash has fallen, the lines of that
+    /// step must count, too. The next life passes them on.
+    unseen_lines: VecDeque<Line>,
     printed_bytes: usize,
     line_count: usize,
-    last_lines: LastLines,
 }
 
-pub(super) fn with_run<T>(work: impl FnOnce(&mut Run) -> T) -> T {
-    RUN.with_borrow_mut(work)
-}
+impl Nodes {
+    pub(crate) fn get(&self, node: NodeId) -> Option<&NodeRecord> {
+        self.records.get(&node)
+    }
 
-pub(super) fn with_history<T>(node: NodeId, work: impl FnOnce(&mut History) -> T) -> T {
-    with_run(|run| work(run.nodes.get_mut(&node).expect("each life announces itself first")))
-}
+    pub(super) fn get_mut(&mut self, node: NodeId) -> Option<&mut NodeRecord> {
+        self.records.get_mut(&node)
+    }
 
-/// Returns a violation of [`PROGRAMS_RUN`] with the last lines of the node. `what` continues the name of the node.
-pub(super) fn failure_of(node: NodeId, what: &str) -> Failure {
-    let description = with_history(node, |history| history.describe(node, what));
-    let mut failure = Failure::new(&PROGRAMS_RUN, description);
-    failure.nodes.insert(node);
-    failure
-}
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (NodeId, &NodeRecord)> {
+        self.records.iter().map(|(node, record)| (*node, record))
+    }
 
-impl Run {
-    /// Returns false for a node that has only commands, or their entry point.
-    pub(super) fn is_server(&self, node: NodeId) -> bool {
-        self.first_versions.get(&node).is_none_or(|version| !version.program.serves_commands)
+    pub(super) fn first_seed(&self) -> u64 {
+        self.seed.unwrap_or(0)
     }
 
     /// Also adds the first files of earlier lives to `layout`. The disk has only the changes of those files. The
     /// seed of the first life decides the order of names in folders.
-    pub(super) fn begin_life(
+    pub(crate) fn begin_life(
         &mut self,
         node: NodeId,
-        (host, version): (&str, &Arc<Version>),
+        version: &Arc<Version>,
         life: Life,
         seed: u64,
         layout: &mut Layout,
     ) {
         self.seed.get_or_insert(seed);
-        let history = self.nodes.entry(node).or_insert_with(|| History {
-            host: host.to_owned(),
+        let record = self.records.entry(node).or_insert_with(|| NodeRecord {
             version: Arc::clone(version),
+            life,
+            layout: Layout { listing_seed: seed, ..Layout::default() },
             first_start_at: None,
             has_been_ready: false,
             harmless_shortfalls: Shortfalls::default(),
             is_awaited: true,
             paused_since: None,
+            has_resumed: false,
             held_up_until: Span::ZERO,
             has_worked_as_client: false,
-            latest_exit: None,
-            has_resumed: false,
-            latest_life: (life, Layout { listing_seed: seed, ..Layout::default() }),
-            unfinished_line: None,
             unseen_lines: VecDeque::new(),
             printed_bytes: 0,
             line_count: 0,
-            last_lines: LastLines::default(),
         });
-        history.version = Arc::clone(version);
-        history.paused_since = None;
-        let mut inherited = std::mem::take(&mut history.latest_life.1.first_files);
+        record.version = Arc::clone(version);
+        record.paused_since = None;
+        let mut inherited = std::mem::take(&mut record.layout.first_files);
         inherited.retain(|(path, _)| !is_replaced(Path::new(path), layout));
         layout.first_files.extend(inherited);
-        layout.copies = std::mem::take(&mut history.latest_life.1.copies);
-        layout.listing_seed = history.latest_life.1.listing_seed;
-        history.latest_life = (life, layout.clone());
+        layout.copies = std::mem::take(&mut record.layout.copies);
+        layout.listing_seed = record.layout.listing_seed;
+        record.life = life;
+        record.layout = layout.clone();
+    }
+
+    pub(super) fn on_pause(&mut self, node: NodeId, now: Span) {
+        if let Some(record) = self.get_mut(node) {
+            record.paused_since = Some(now);
+        }
+    }
+
+    pub(super) fn on_resume(&mut self, node: NodeId, now: Span) {
+        let Some(record) = self.get_mut(node) else { return };
+        record.has_resumed = true;
+        if let Some(start) = record.paused_since.take() {
+            record.add_stall(start, now - start);
+        }
+    }
+
+    pub(super) fn on_seen_line(&mut self, node: NodeId) {
+        if let Some(record) = self.get_mut(node) {
+            record.unseen_lines.pop_front();
+        }
     }
 }
 
@@ -166,9 +131,83 @@ fn is_replaced(earlier: &Path, layout: &Layout) -> bool {
     files.chain(mounts).any(|path| path.starts_with(earlier) || earlier.starts_with(path))
 }
 
-impl History {
+impl NodeRecord {
+    pub(crate) const fn version(&self) -> &Arc<Version> {
+        &self.version
+    }
+
+    /// Returns the layout of the latest life.
+    pub(crate) const fn layout(&self) -> &Layout {
+        &self.layout
+    }
+
+    pub(crate) const fn next_life(&self) -> Life {
+        Life(self.life.0 + 1)
+    }
+
+    /// Keeps what the next life inherits from the files of one that ends.
+    pub(crate) fn keep_copies_of(&mut self, files: &Files) {
+        self.layout.copies = files.copies();
+    }
+
+    pub(crate) const fn first_start_at(&self) -> Option<Span> {
+        self.first_start_at
+    }
+
+    pub(crate) fn on_start(&mut self, now: Span) {
+        self.first_start_at.get_or_insert(now);
+    }
+
+    pub(crate) const fn is_awaited(&self) -> bool {
+        self.is_awaited
+    }
+
+    /// Lets the faults begin although the node is not ready.
+    pub(crate) const fn stop_awaiting(&mut self) {
+        self.is_awaited = false;
+    }
+
+    pub(crate) fn on_ready(&mut self, shortfalls: &Shortfalls) {
+        self.is_awaited = false;
+        self.has_been_ready = true;
+        self.harmless_shortfalls = shortfalls.clone();
+    }
+
+    pub(super) const fn has_been_ready(&self) -> bool {
+        self.has_been_ready
+    }
+
+    pub(crate) const fn harmless_shortfalls(&self) -> &Shortfalls {
+        &self.harmless_shortfalls
+    }
+
+    /// Returns true once after each pause.
+    pub(crate) fn take_end_of_pause(&mut self) -> bool {
+        std::mem::take(&mut self.has_resumed)
+    }
+
+    pub(crate) const fn on_work_as_client(&mut self) {
+        self.has_worked_as_client = true;
+    }
+
+    pub(crate) const fn has_worked_as_client(&self) -> bool {
+        self.has_worked_as_client
+    }
+
+    pub(crate) fn add_unseen_line(&mut self, line: Line) {
+        self.unseen_lines.push_back(line);
+    }
+
+    pub(crate) const fn unseen_lines(&self) -> &VecDeque<Line> {
+        &self.unseen_lines
+    }
+
+    pub(crate) fn drop_unseen_lines_of(&mut self, life: Life) {
+        self.unseen_lines.retain(|line| line.life != life);
+    }
+
     /// Counts output before it is split into lines. The error continues the name of the node.
-    pub(super) fn count_output(&mut self, bytes: &[u8]) -> Result<(), String> {
+    pub(crate) fn count_output(&mut self, bytes: &[u8]) -> Result<(), String> {
         self.printed_bytes += bytes.len();
         self.line_count += bytes.iter().filter(|byte| **byte == b'\n').count();
         if self.printed_bytes <= MAX_MEBIBYTES << 20 && self.line_count <= MAX_LINES {
@@ -181,25 +220,11 @@ impl History {
     }
 
     /// Counts a pause or rests of this length. The node then gets as much time again to catch up.
-    pub(super) fn add_stall(&mut self, start: Span, length: Span) {
+    pub(crate) fn add_stall(&mut self, start: Span, length: Span) {
         self.held_up_until = self.held_up_until.max(start + length) + length;
     }
 
-    pub(super) fn is_held_up(&self, now: Span) -> bool {
+    pub(crate) fn is_held_up(&self, now: Span) -> bool {
         self.paused_since.is_some() || now < self.held_up_until
-    }
-
-    pub(super) fn remember(&mut self, line: Line) {
-        self.unfinished_line = None;
-        self.unseen_lines.pop_front();
-        if !line.is_of_command {
-            self.last_lines.add(line);
-        }
-    }
-
-    /// Returns a sentence about the node, followed by its last lines.
-    pub(super) fn describe(&self, node: NodeId, action: &str) -> String {
-        let lines = self.last_lines.quoted();
-        Statement::Program { node, host: &self.host, action }.with_last_lines(&lines)
     }
 }

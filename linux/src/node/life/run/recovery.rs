@@ -1,46 +1,72 @@
-//! The rule that each healed server runs and is ready after the faults, even if the others can serve without it.
+//! Follows the healed servers that must become ready again after the faults. The run and its last commands wait for them.
 //!
-//! A server that has restarted is *awaited* until it has stayed ready for [`STEADY_TIME`] in the calm phase. The run goes on for
-//! that. If a correct server could behave in the same way, the server has an [`Excuse`], and the result gets only a note. If
-//! nothing shows whether a silent server works, the run is inconclusive.
+//! A server that has restarted is *awaited* until it has stayed ready for [`STEADY_TIME`] in the calm phase. If a correct server
+//! could behave in the same way, the server has an [`Excuse`], and the wait is shorter.
 
-use super::machine::{MAX_START_TIME, Process};
-use super::run::{failure_of, with_history, with_run};
+use crate::kernel::Ending;
+use crate::node::description::program::MAX_START_TIME;
+use crate::node::life::machine::Process;
 use interregnum_core::{DiskPlace, NodeId, NodeSet, Span};
-use interregnum_sim::check::Report;
-use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::Harm;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The time for which a server must stay ready. Many servers read their data or join their cluster only after their line.
-pub(super) const STEADY_TIME: Span = Span::secs(3);
+pub(crate) const STEADY_TIME: Span = Span::secs(3);
 /// The time for which a run waits for a server with an excuse. After a partition of 20 s, TCP can be silent for 13 s.
 const EXCUSED_TIME: Span = Span::secs(20);
 
 #[derive(Default)]
-pub(super) struct Recovery {
+pub(crate) struct Recovery {
     /// The time of the latest event or step.
-    now: TrueTime,
-    calm_at: TrueTime,
+    now: Span,
+    calm_at: Span,
+    /// The nodes whose programs are not clients of a workload.
+    servers: NodeSet,
     /// Empty before the calm phase.
     healed_servers: NodeSet,
     unhealed: NodeSet,
     /// The nodes whose synced data a fault has damaged.
     damaged: NodeSet,
+    /// Those from which it has taken the data without a trace that their kernel could notice.
+    with_lost_data: NodeSet,
     /// The nodes that have accepted a connection in any of their lives.
     listeners: NodeSet,
     durable_places: BTreeSet<(NodeId, DiskPlace)>,
     awaited: BTreeMap<NodeId, Awaited>,
-    /// The number of servers that were still awaited at the end of the run.
-    pub(super) unready_count: u64,
+    latest_exits: BTreeMap<NodeId, Exit>,
+    exit_count: u64,
+    /// The number of processes that a fault of an instruction or `abort` has ended.
+    crash_count: u64,
+}
+
+/// An end of a program that no fault has asked for.
+#[derive(Clone, Copy)]
+pub(crate) struct Exit {
+    pub(crate) ending: Ending,
+    /// True if the program was ready, and its status is 0.
+    pub(crate) is_orderly: bool,
+}
+
+/// A server that is still awaited.
+pub(crate) struct UnreadyServer {
+    pub(crate) node: NodeId,
+    pub(crate) waited: Span,
+    pub(crate) excuse: Option<Excuse>,
+    /// The times at which the program has ended during this wait.
+    pub(crate) exit_times: Vec<Span>,
+    pub(crate) latest_exit: Option<Exit>,
+    /// True if the last of those times is long ago.
+    pub(crate) keeps_running: bool,
+    /// True if it has accepted connections in some life, and has got a packet during this wait.
+    pub(crate) leaves_callers_waiting: bool,
 }
 
 #[derive(Default)]
 struct Awaited {
-    since: TrueTime,
-    ready_since: Option<TrueTime>,
+    since: Span,
+    ready_since: Option<Span>,
     /// The times at which the program has ended during this wait.
-    exit_times: Vec<TrueTime>,
+    exit_times: Vec<Span>,
     /// True if the present life has accepted a connection.
     has_accepted: bool,
     /// The nodes to which it has sent packets during this wait.
@@ -52,7 +78,7 @@ struct Awaited {
 }
 
 #[derive(Clone, Copy)]
-enum Excuse {
+pub(crate) enum Excuse {
     DamagedData,
     /// The program may do its work in short lives.
     OrderlyExits,
@@ -61,65 +87,53 @@ enum Excuse {
     AbsentPeer,
 }
 
-impl Excuse {
-    const fn reason(self) -> &'static str {
-        match self {
-            Self::DamagedData => "a fault has damaged its synced data",
-            Self::OrderlyExits => "it starts, and then exits with status 0",
-            Self::AcceptsConnections => {
-                "it accepts connections, and may print the line of `ready_when_prints` only at its first start"
-            }
-            Self::AbsentPeer => "it may need a node that stays broken",
-        }
-    }
-}
-
 impl Awaited {
-    fn is_steady(&self, now: TrueTime) -> bool {
-        self.ready_since.is_some_and(|since| now.since(since) >= STEADY_TIME)
+    fn is_steady(&self, now: Span) -> bool {
+        self.ready_since.is_some_and(|since| now - since >= STEADY_TIME)
     }
 
-    fn keeps_running(&self, now: TrueTime) -> bool {
+    fn keeps_running(&self, now: Span) -> bool {
         let quiet_time = EXCUSED_TIME + self.assumed_start_time;
-        self.exit_times.last().is_none_or(|at| now.since(*at) >= quiet_time)
+        self.exit_times.last().is_none_or(|at| now - *at >= quiet_time)
     }
-
-    /// Continues the name of the node.
-    fn describe(&self, node: NodeId, now: TrueTime) -> String {
-        let waited = Span::secs(now.since(self.since).as_nanos() / 1_000_000_000);
-        match with_history(node, |history| history.latest_exit) {
-            Some(exit) if !self.keeps_running(now) => format!(
-                "never stays ready for {STEADY_TIME} after the faults: it ends {} in {waited}, and the last time it {}",
-                match self.exit_times.len() {
-                    1 => "once".to_owned(),
-                    count => format!("{count} times"),
-                },
-                exit.ending
-            ),
-            _ => format!(
-                "is not ready within {waited} after the faults: it {} after its restart, so it may hang",
-                describe_missing_sign(node)
-            ),
-        }
-    }
-}
-
-fn describe_missing_sign(node: NodeId) -> String {
-    let sign = with_history(node, |history| history.version.program.ready.clone());
-    sign.map_or_else(|| "is not ready".to_owned(), |sign| sign.describe_lack())
 }
 
 impl Recovery {
-    pub(super) fn set_time(&mut self, now: TrueTime) {
+    pub(crate) fn add_server(&mut self, node: NodeId) {
+        self.servers.insert(node);
+    }
+
+    pub(crate) fn on_exit(&mut self, node: NodeId, exit: Exit) {
+        self.latest_exits.insert(node, exit);
+        self.exit_count += 1;
+    }
+
+    pub(crate) const fn add_crashes(&mut self, count: u64) {
+        self.crash_count += count;
+    }
+
+    pub(crate) const fn exit_count(&self) -> u64 {
+        self.exit_count
+    }
+
+    pub(crate) const fn crash_count(&self) -> u64 {
+        self.crash_count
+    }
+
+    pub(crate) fn has_lost_data(&self, node: NodeId) -> bool {
+        self.with_lost_data.contains(node)
+    }
+
+    pub(crate) fn set_time(&mut self, now: Span) {
         self.now = now;
         self.awaited.retain(|_, server| !server.is_steady(now));
     }
 
-    pub(super) fn on_durable(&mut self, node: NodeId, place: DiskPlace) {
+    pub(crate) fn on_durable(&mut self, node: NodeId, place: DiskPlace) {
         self.durable_places.insert((node, place));
     }
 
-    pub(super) fn on_damage(&mut self, node: NodeId, place: DiskPlace, harm: Harm) {
+    pub(crate) fn on_damage(&mut self, node: NodeId, place: DiskPlace, harm: Harm) {
         // A program must cope with a torn sector that it has never synced, such as the new end of a log.
         if harm != Harm::Torn || self.durable_places.contains(&(node, place)) {
             self.damaged.insert(node);
@@ -129,21 +143,21 @@ impl Recovery {
         }
     }
 
-    pub(super) fn on_lost_data(&mut self, node: NodeId) {
+    pub(crate) fn on_lost_data(&mut self, node: NodeId) {
         self.damaged.insert(node);
-        with_run(|run| run.with_lost_data.insert(node));
+        self.with_lost_data.insert(node);
     }
 
-    pub(super) fn on_calm(&mut self, healed: NodeSet, all: NodeSet) {
+    pub(crate) fn on_calm(&mut self, healed: NodeSet, all: NodeSet) {
         self.calm_at = self.now;
-        self.healed_servers = healed.intersection(with_run(|run| run.servers));
+        self.healed_servers = healed.intersection(self.servers);
         self.unhealed = all.difference(healed);
     }
 
     /// Awaits a healed server that is down or has restarted.
-    pub(super) fn await_start(&mut self, node: NodeId) {
+    pub(crate) fn await_start(&mut self, node: NodeId) {
         // Without this limit, servers that take turns to exit on purpose would keep the run going.
-        if self.healed_servers.contains(node) && self.now.since(self.calm_at) < MAX_START_TIME {
+        if self.healed_servers.contains(node) && self.now - self.calm_at < MAX_START_TIME {
             self.awaited.entry(node).or_insert(Awaited { since: self.now, ..Awaited::default() });
         }
         if let Some(server) = self.awaited.get_mut(&node) {
@@ -152,14 +166,14 @@ impl Recovery {
         }
     }
 
-    pub(super) fn on_exit(&mut self, node: NodeId) {
+    pub(crate) fn on_halt(&mut self, node: NodeId) {
         self.await_start(node);
         if let Some(server) = self.awaited.get_mut(&node) {
             server.exit_times.push(self.now);
         }
     }
 
-    pub(super) fn on_packet(&mut self, from: NodeId, to: NodeId) {
+    pub(crate) fn on_packet(&mut self, from: NodeId, to: NodeId) {
         if let Some(server) = self.awaited.get_mut(&from) {
             server.peers.insert(to);
         }
@@ -168,7 +182,7 @@ impl Recovery {
         }
     }
 
-    pub(super) fn see_state(&mut self, node: NodeId, process: &Process) {
+    pub(crate) fn see_state(&mut self, node: NodeId, process: &Process) {
         if process.has_accepted() {
             self.listeners.insert(node);
         }
@@ -184,10 +198,10 @@ impl Recovery {
         }
     }
 
-    fn excuse_of(&self, node: NodeId, now: TrueTime) -> Option<Excuse> {
+    fn excuse_of(&self, node: NodeId, now: Span) -> Option<Excuse> {
         let server = &self.awaited[&node];
         let keeps_running = server.keeps_running(now);
-        let latest_exit = with_history(node, |history| history.latest_exit);
+        let latest_exit = self.latest_exits.get(&node);
         let refusing = self.damaged.intersection(self.awaited.keys().copied().collect());
         let absent = self.unhealed.union(refusing);
         // A program that keeps running may wait for any node to call it.
@@ -205,54 +219,42 @@ impl Recovery {
         }
     }
 
-    fn is_given_up(&self, node: NodeId, now: TrueTime) -> bool {
+    fn is_given_up(&self, node: NodeId, now: Span) -> bool {
         let server = &self.awaited[&node];
         let will_be_ready = server.ready_since.is_some() || server.assumed_start_time > Span::ZERO;
         let is_nearly_steady = will_be_ready && server.keeps_running(now);
-        now.since(server.since) >= EXCUSED_TIME
+        now - server.since >= EXCUSED_TIME
             && !is_nearly_steady
             && self.excuse_of(node, now).is_some()
     }
 
     /// A server without an excuse also gets all the time that the other properties of the run allow.
-    pub(super) fn is_settled(&self) -> bool {
+    pub(crate) fn is_settled(&self) -> bool {
         self.awaited.keys().all(|node| self.is_given_up(*node, self.now))
     }
 
-    pub(super) fn needs_overtime(&self, now: TrueTime) -> bool {
+    pub(crate) fn needs_overtime(&self, now: Span) -> bool {
         self.awaited.iter().any(|(node, server)| {
             let limit =
                 MAX_START_TIME.max(server.max_start_time) + server.assumed_start_time + STEADY_TIME;
-            let has_time = now.since(server.since) < limit;
+            let has_time = now - server.since < limit;
             has_time && !server.is_steady(now) && !self.is_given_up(*node, now)
         })
     }
 
-    pub(super) fn finish(&mut self, report: &mut Report) {
+    pub(crate) fn unready_servers(&self) -> Vec<UnreadyServer> {
+        let mut servers = Vec::new();
         for (&node, server) in &self.awaited {
-            self.unready_count += 1;
-            let host = with_history(node, |history| history.host.clone());
-            if let Some(excuse) = self.excuse_of(node, self.now) {
-                let reason = excuse.reason();
-                report.note(format!(
-                    "{host} is not ready after the faults; that is no failure, because {reason}"
-                ));
-                continue;
-            }
-            // A job that prepares the cluster may print its line only once, and then has nothing to do.
-            let leaves_callers_waiting = self.listeners.contains(node) && server.is_called;
-            if server.keeps_running(self.now) && !leaves_callers_waiting {
-                report.untested(format!(
-                    "{host} {} after its restart, so it may hang; if only its first start does that, use `ready_after` instead",
-                    describe_missing_sign(node)
-                ));
-                continue;
-            }
-            let mut failure = failure_of(node, &server.describe(node, self.now));
-            if let Some(at) = server.exit_times.first() {
-                failure = failure.because(*at, node, "it ends although the faults are over");
-            }
-            report.fail(failure);
+            servers.push(UnreadyServer {
+                node,
+                waited: self.now - server.since,
+                excuse: self.excuse_of(node, self.now),
+                exit_times: server.exit_times.clone(),
+                latest_exit: self.latest_exits.get(&node).copied(),
+                keeps_running: server.keeps_running(self.now),
+                leaves_callers_waiting: self.listeners.contains(node) && server.is_called,
+            });
         }
+        servers
     }
 }

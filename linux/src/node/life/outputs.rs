@@ -1,0 +1,156 @@
+//! Passes on what a kernel has done: packets, changes of files and printed lines. A line can change a role, or show that the
+//! program is ready.
+
+use super::facts::{Action, Bytes, Fact, FileRecord, FileTicket, report};
+use super::file_activities::activities_of;
+use super::machine::{Phase, Process, refuse};
+use super::run::with_node;
+use crate::Message;
+use crate::kernel::files::{DiskChange, within_home};
+use crate::kernel::{Output, Stream, signal_name};
+use crate::node::description::program::ReadySign;
+use crate::node::logs::add_to_list;
+use crate::node::logs::evidence::CALLS;
+use crate::node::logs::lines::{Line, MAX_SHOWN_CHARS, escaped};
+use interregnum_core::{Context, DiskError, ProcessId};
+
+/// The starts of the lines with which sanitizers end a report. They fail a run even if the program goes on or may exit.
+const SANITIZER_SUMMARIES: [&str; 3] =
+    ["SUMMARY: AddressSanitizer: ", "SUMMARY: ThreadSanitizer: ", "SUMMARY: MemorySanitizer: "];
+
+impl Process {
+    pub(super) fn pass_on(&mut self, output: Output, cx: &mut Context<'_, Self>) {
+        if let Output::Disk(change) = &output
+            && self.kernel.net.tells_activities()
+        {
+            for activity in activities_of(change) {
+                cx.tell(activity);
+            }
+        }
+        match output {
+            Output::Activity(activity) => cx.tell(activity),
+            Output::Packet(to, packet) => {
+                self.note_work_of_client();
+                cx.send(ProcessId::main(to), Message::Ip(packet));
+            }
+            Output::Disk(DiskChange::Write(at, records)) => {
+                cx.write_range(at, records.into_iter().map(FileRecord));
+            }
+            Output::Disk(DiskChange::Erase(volume, slots)) => cx.erase(volume, slots),
+            Output::Disk(DiskChange::Sync(volume, ticket)) => cx.sync(volume, FileTicket(ticket)),
+            Output::Printed(stream, bytes) => {
+                if let Err(what) = with_node(self.node(), |it| it.count_output(&bytes)) {
+                    refuse(self.node(), self.kernel.elapsed, &what);
+                }
+                match stream {
+                    Stream::Log => self.on_log(&bytes, cx),
+                    Stream::Answers => self.on_answer(&bytes, cx),
+                    Stream::OfJob(job) => self.on_output_of_command(job, &bytes, cx),
+                }
+            }
+            Output::JobEnded(job, ending) => self.on_end_of_command(job, ending, cx),
+            Output::Asserted { thread, bytes } => {
+                let counted = with_node(self.node(), |it| it.count_output(&bytes));
+                if let Err(what) = counted.and_then(|()| self.assertions.append(thread, &bytes, cx))
+                {
+                    refuse(self.node(), self.kernel.elapsed, &what);
+                }
+            }
+            Output::ChildCrashed { program, signal } => {
+                let what = format!(
+                    "loses its process `{}` to {}",
+                    program.escape_debug(),
+                    signal_name(signal)
+                );
+                // Servers end their workers on purpose with `abort`, and test for instructions of the processor in a child.
+                let may_be_intended = matches!(signal, libc::SIGABRT | libc::SIGILL);
+                // A program that finishes, such as a test, judges its children by its own status.
+                let is_allowed =
+                    may_be_intended || self.version.program.may_finish || self.may_stop();
+                report(Action::LostChild { what, is_allowed }, cx);
+            }
+            Output::Deadlock(what) => self.fail(what, cx),
+            Output::DiskFailed { path, error, is_sync } => {
+                let code = if error == DiskError::Full { "ENOSPC" } else { "EIO" };
+                let call = if is_sync { "the sync of" } else { "a call on" };
+                let what =
+                    format!("gets {code} from {call} `{}`", within_home(&path).escape_debug());
+                report(Action::Notable(what), cx);
+            }
+            Output::Note(text) => cx.note(format_args!("{text}")),
+            Output::Call(text) => add_to_list(CALLS, self.node(), self.kernel.elapsed, &text),
+            Output::Ended(ending) => {
+                self.close_line(cx);
+                self.on_end(ending, cx);
+            }
+            Output::Refused(what) => {
+                self.close_line(cx);
+                refuse(self.node(), self.kernel.elapsed, &what);
+            }
+        }
+    }
+
+    fn on_log(&mut self, bytes: &[u8], cx: &mut Context<'_, Self>) {
+        for line in self.open_line.append(bytes) {
+            self.on_line(Line::new(self.node(), cx.life(), self.kernel.elapsed, &line), cx);
+        }
+        let rest = bytes.rsplit(|byte| *byte == b'\n').next().unwrap_or_default();
+        if !rest.is_empty() {
+            cx.fact(Fact(Action::Unfinished(Bytes(rest.to_vec()))));
+        }
+    }
+
+    pub(super) fn close_line(&mut self, cx: &mut Context<'_, Self>) {
+        if let Some(line) = self.open_line.close() {
+            self.on_line(
+                Line::new(self.node(), cx.life(), self.kernel.elapsed, &line).cut_short(),
+                cx,
+            );
+        }
+    }
+
+    fn on_line(&mut self, line: Line, cx: &mut Context<'_, Self>) {
+        let program = &self.version.program;
+        let mut role_changes = Vec::new();
+        for role in &program.roles {
+            let had_role = self.roles.contains(role.name);
+            let has_role =
+                (had_role || role.begins.is_match(line.text())) && !role.ends.is_match(line.text());
+            if has_role {
+                self.roles.insert(role.name);
+            } else {
+                self.roles.remove(role.name);
+            }
+            if has_role != had_role {
+                role_changes.push(Action::ChangedRole { name: role.name, has_role });
+            }
+            // A node may take a new term without a line that ends its old one.
+            if has_role && let Some(term) = role.term_in(line.text()) {
+                role_changes.push(Action::TookTerm { role: role.name, term: term.to_owned() });
+            }
+        }
+        if let Some(ReadySign::Line(pattern)) = &program.ready
+            && !self.is_ready
+            && pattern.is_match(line.text())
+        {
+            self.become_ready();
+        }
+        let is_summary = SANITIZER_SUMMARIES.iter().any(|start| line.text().starts_with(start));
+        let finding =
+            is_summary.then(|| escaped(&line.text().replacen("SUMMARY: ", "", 1), MAX_SHOWN_CHARS));
+        self.report_line(line, cx);
+        for change in role_changes {
+            report(change, cx);
+        }
+        if let Some(finding) = finding {
+            self.phase = Phase::Over;
+            report(Action::Failed(format!("gets a report from {finding}")), cx);
+        }
+    }
+
+    pub(super) fn report_line(&mut self, line: Line, cx: &mut Context<'_, Self>) {
+        self.lines.push(line.clone());
+        with_node(self.node(), |record| record.add_unseen_line(line.clone()));
+        report(Action::Printed(line), cx);
+    }
+}

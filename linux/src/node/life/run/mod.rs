@@ -1,0 +1,61 @@
+//! The state of the run in the present thread. It outlasts crashes and power failures.
+//!
+//! The machines and the run loop change it through [`with_run`], which no check can call. Checks have [`read_run`].
+//!
+//! | module | holds |
+//! | --- | --- |
+//! | `nodes` | the record of each node |
+//! | `start_order` | the first program of each node, and the time at which it starts or leaves |
+//! | `agenda` | the stages of a run with commands |
+//! | `recovery` | the servers that must become ready again after the faults |
+//! | `costs` | the system calls and the processor time |
+//! | `news` | what the run loop tells |
+
+mod agenda;
+pub(crate) mod costs;
+mod news;
+pub(crate) mod nodes;
+pub(crate) mod recovery;
+pub(crate) mod start_order;
+
+use agenda::Agenda;
+use costs::Costs;
+use interregnum_core::{NodeId, Span};
+use interregnum_workloads::History;
+use nodes::{NodeRecord, Nodes};
+use recovery::Recovery;
+use start_order::StartOrder;
+use std::cell::RefCell;
+
+thread_local! {
+    /// Each run has a thread of its own.
+    static RUN: RefCell<Run> = RefCell::default();
+}
+
+#[derive(Default)]
+pub(crate) struct Run {
+    pub(crate) nodes: Nodes,
+    pub(crate) agenda: Agenda,
+    pub(crate) recovery: Recovery,
+    pub(crate) costs: Costs,
+    pub(crate) history: History,
+    order: StartOrder,
+    /// The time of the latest step or fault, or of the end of the run.
+    now: Span,
+}
+
+pub(super) fn with_run<T>(work: impl FnOnce(&mut Run) -> T) -> T {
+    RUN.with_borrow_mut(work)
+}
+
+pub(super) fn with_node<T>(node: NodeId, work: impl FnOnce(&mut NodeRecord) -> T) -> T {
+    with_run(|run| work(run.nodes.get_mut(node).expect("each life announces itself first")))
+}
+
+pub(crate) fn read_run<T>(read: impl FnOnce(&Run) -> T) -> T {
+    RUN.with_borrow(read)
+}
+
+pub(crate) fn read_node<T>(node: NodeId, read: impl FnOnce(&NodeRecord) -> T) -> T {
+    read_run(|run| read(run.nodes.get(node).expect("each life announces itself first")))
+}
