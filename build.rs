@@ -8,31 +8,46 @@ use std::{env, fs, io};
 /// The folder of the scenarios.
 const SCENARIOS: &str = "scenarios";
 
+/// The files of this package that can change a run.
+const OWN_SOURCES: &[&str] = &["Cargo.lock", "Cargo.toml", "build.rs", "src", SCENARIOS];
+
+/// The folders of the crates below the command. `tests/tidy/shared_build.rs` checks that none is missing.
+const CRATES: &[&str] = &[
+    "assertions",
+    "core",
+    "core/derive",
+    "files",
+    "host",
+    "linux",
+    "linux/net",
+    "reports",
+    "sim",
+    "sim/scenario",
+    "systems",
+    "systems/disk-paxos",
+    "systems/election",
+    "systems/leadership",
+    "systems/paxos",
+    "systems/paxos-lease",
+    "systems/recovery",
+    "systems/register",
+    "testkit",
+    "wasi",
+    "workloads",
+];
+
 fn main() -> io::Result<()> {
-    println!("cargo::rerun-if-changed=build.rs");
-    // A change to any source can make the revision dirty, so all sources are watched.
-    for source in [
-        "Cargo.toml",
-        "Cargo.lock",
-        "src",
-        "assertions",
-        "core",
-        "files",
-        "linux/net",
-        "linux/src",
-        "sim",
-        "systems",
-        "reports",
-        "template",
-        "testkit",
-        "workloads",
-        SCENARIOS,
-    ] {
-        if Path::new(source).exists() {
-            println!("cargo::rerun-if-changed={source}");
-        }
+    let mut sources = Vec::from_iter(OWN_SOURCES.iter().map(|path| (*path).to_owned()));
+    for folder in CRATES {
+        sources.push(format!("{folder}/Cargo.toml"));
+        sources.push(format!("{folder}/src"));
     }
-    let revision = revision().unwrap_or_else(|| "unknown".to_owned());
+    // A package has no other crates, and cargo would repeat this script in each build if a path were missing.
+    sources.retain(|path| Path::new(path).exists());
+    for path in &sources {
+        println!("cargo::rerun-if-changed={path}");
+    }
+    let revision = revision(&sources).unwrap_or_else(|| "unknown".to_owned());
     println!("cargo::rustc-env=INTERREGNUM_REVISION={revision}");
     write_scenario_table()
 }
@@ -70,7 +85,8 @@ fn add_scenarios(folder: &str, paths: &mut Vec<String>) -> io::Result<()> {
     Ok(())
 }
 
-fn revision() -> Option<String> {
+/// Returns the commit, with `-dirty` if one of `sources` differs from it. `git add` changes neither, so it causes no build.
+fn revision(sources: &[String]) -> Option<String> {
     // Read at run time, because checkouts with a shared target folder also share this program.
     let here = env::var_os("CARGO_MANIFEST_DIR")?;
     let here = Path::new(&here).canonicalize().ok()?;
@@ -80,18 +96,18 @@ fn revision() -> Option<String> {
         return None;
     }
     // These files change when a commit is created or checked out.
-    let mut watched = vec!["HEAD".to_owned(), "index".to_owned(), "packed-refs".to_owned()];
-    watched.extend(git(&["symbolic-ref", "-q", "HEAD"]));
-    for file in watched {
-        if let Some(path) = git(&["rev-parse", "--git-path", &file])
+    for file in ["HEAD", "refs/heads", "packed-refs", "reftable"] {
+        if let Some(path) = git(&["rev-parse", "--git-path", file])
             && Path::new(&path).exists()
         {
             println!("cargo::rerun-if-changed={path}");
         }
     }
     let commit = git(&["describe", "--always", "--abbrev=12", "--exclude=*"])?;
-    // `describe --dirty` would rewrite the index, and so make the next build repeat this one.
-    let changes = git(&["--no-optional-locks", "status", "--porcelain", "--untracked-files=no"]);
+    let mut status =
+        vec!["--no-optional-locks", "status", "--porcelain", "--untracked-files=no", "--"];
+    status.extend(sources.iter().map(String::as_str));
+    let changes = git(&status);
     Some(if changes.is_some() { commit + "-dirty" } else { commit })
 }
 

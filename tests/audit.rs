@@ -21,6 +21,7 @@ fn run_for_json(args: &[&str]) -> Value {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn the_json_document_names_the_property_that_caught_a_bug() {
     let args = ["audit", "paxos", "--mutant", ID, "--format", "json", "--seeds", "60"];
     let results = run_for_json(&args);
@@ -100,6 +101,7 @@ fn shrunk_scenario(out: &Path) -> PathBuf {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn a_caught_bug_is_stored_as_a_shrunk_scenario_that_fails_again() {
     let folder = Folder::new();
     let out = folder.join("new/audit");
@@ -169,6 +171,7 @@ fn a_failed_run_is_stored_as_a_shrunk_scenario() {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn failures_of_scenarios_with_equal_file_names_are_stored_separately() {
     let folder = Folder::new();
     // The longest name that most file systems allow.

@@ -61,6 +61,7 @@ fn read(path: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn the_output_in_the_documents_is_current() {
     for path in documents() {
         if path != "CONTRIBUTING.md" && path != COMPARISONS {

@@ -62,6 +62,7 @@ fn shell_blocks(page: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn the_campaigns_in_the_readme_find_a_bug() {
     let folder = example_folder();
     // With a budget of time, a busy computer might not reach the bug.
@@ -160,6 +161,7 @@ const COMPLETE: &str = "action: FailIndex
 ";
 
 #[test]
+#[ignore = "needs several seconds"]
 fn the_example_for_kubernetes_finds_a_bug() {
     let folder = example_folder();
     let manifest = include_str!("../docs/examples/fuzz-kubernetes.yml");

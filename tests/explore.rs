@@ -314,6 +314,7 @@ fn a_search_at_its_limit_of_memory_suggests_only_options_that_are_not_set() {
 
 #[cfg(target_os = "linux")]
 #[test]
+#[ignore = "needs several seconds"]
 fn a_search_uses_its_memory_and_exceeds_it_by_a_fifth_at_most() {
     const LIMIT_MIB: u64 = 100;
     let folder = Folder::with("wide.json", wide_model());

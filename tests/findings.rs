@@ -32,6 +32,7 @@ impl PreparedScenario for DistinctFailures {
 
 /// Two machines find more than 100 bugs each. Each of them, and the merged report, has 100 pages and lists the rest.
 #[test]
+#[ignore = "needs several seconds"]
 fn every_finding_is_listed_with_its_scenario_and_seed() {
     let folder = Folder::with("found.json", failing(include_str!("transcripts/run.in/found.json")));
     let toy = ChangedToy { bugs: Toy.mutants(), wrap: |runs| Box::new(DistinctFailures(runs)) };

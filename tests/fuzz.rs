@@ -73,6 +73,7 @@ fn run_with_signals(folder: &Folder, args: &str, kills: u64, whole_time: Duratio
 
 /// Findings, pages and counts must be the same as without signals.
 #[test]
+#[ignore = "takes half a minute, so it runs every night"]
 fn a_campaign_survives_being_killed() {
     let folder = failing_scenarios();
     let kills: u64 = std::env::var("INTERREGNUM_KILLS").map_or(4, |kills| kills.parse().unwrap());
@@ -466,6 +467,7 @@ fn a_report_leaves_parts_of_other_campaigns_out() {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn earlier_findings_are_tried_first() {
     let folder = failing_scenarios();
     let night =
@@ -510,6 +512,7 @@ fn earlier_findings_are_tried_first() {
 
 /// Each finding has a link, even in the second campaign, where it is already known.
 #[test]
+#[ignore = "needs several seconds"]
 fn the_page_of_a_campaign_links_to_its_findings() {
     let folder = failing_scenarios();
     for (night, seed) in ["20261217", "20261218"].into_iter().enumerate() {

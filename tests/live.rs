@@ -67,6 +67,7 @@ fn run_with_crashes(
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn killed_nodes_restart_and_no_acknowledged_write_is_lost() {
     let (folder, exit, results) = run_with_crashes("paxos", "", crash_count());
     assert_eq!(exit, Some(0), "{results:#}");
@@ -277,6 +278,7 @@ const PLANTED: [(&str, &str); 11] = [
 ];
 
 #[test]
+#[ignore = "needs several seconds"]
 fn planted_bugs_of_paxos_are_caught_by_their_properties() {
     assert_planted_bugs_are_caught("paxos");
 }

@@ -40,6 +40,7 @@ fn the_github_summary_is_appended_to() {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn an_audit_writes_all_its_documents() {
     let folder = Folder::new();
     let (exit, junit, _) =

@@ -206,6 +206,7 @@ impl DataFolder {
 }
 
 /// Lets the starting machine find these records in the slots that are empty. They are not written to the disk.
+#[doc(hidden)]
 pub fn fill_empty_slots(folder: &mut DataFolder, records: Vec<(DiskPlace, Vec<u8>)>) {
     for (home, record) in records {
         if folder.image.record(home).is_none() {

@@ -42,6 +42,7 @@ pub fn replay(
 ///
 /// # Errors
 /// If a process has received something that was never sent.
+#[doc(hidden)]
 pub fn replay_with_bug(
     processes: &[ReplayedProcess],
     planted_bug: Option<&'static str>,

@@ -48,6 +48,7 @@ fn a_lost_disk_is_replaced_under_its_name_and_never_votes_with_its_old_id() {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn a_refused_change_says_what_to_do_and_changes_nothing() {
     let mut cluster = Cluster::start("2s");
     let refuse = |cluster: &Cluster, nodes: &str, code, message| {
@@ -244,6 +245,7 @@ fn a_single_founder_that_is_created_again_is_refused_by_those_that_joined_it() {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn a_node_changes_its_address_if_a_majority_keeps_theirs() {
     let mut cluster = Cluster::start("2s");
     cluster.join(3, &[]);

@@ -9,3 +9,4 @@ mod redirects;
 mod restarts;
 mod service;
 mod support;
+mod toy;

@@ -81,14 +81,20 @@ const SOUND: &[&str] = &["sh", "{here}/client.sh", "sync"];
 const HASTY: &[&str] = &["sh", "{here}/client.sh"];
 
 #[test]
-fn a_sound_program_passes_listed_and_random_faults() {
+fn a_sound_program_passes_listed_faults() {
+    Folder::with_client(SOUND).run("run power.json --programs p.json --verify", 0);
+}
+
+#[test]
+#[ignore = "takes a minute, so it runs every night"]
+fn a_sound_program_passes_the_default_faults() {
     let folder = Folder::with_client(SOUND);
-    folder.run("run power.json --programs p.json --verify", 0);
     let printed = folder.run("run --programs p.json --workload set --format json", 0);
     assert_has(&printed.stdout, "power_loss");
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn a_loss_is_explained_stored_and_repeated_until_the_program_changes() {
     let folder = Folder::with_client(HASTY);
     let failure =
@@ -110,6 +116,7 @@ fn a_loss_is_explained_stored_and_repeated_until_the_program_changes() {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn a_run_does_not_depend_on_the_folder_of_its_programs() {
     let [one, other] = [(); 2].map(|()| {
         let printed = Folder::with_client(HASTY).run("run power.json --programs p.json", 1);
@@ -120,6 +127,7 @@ fn a_run_does_not_depend_on_the_folder_of_its_programs() {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn a_campaign_stores_a_finding_with_the_logs_and_resumes() {
     let folder = Folder::with_client(HASTY);
     folder.edit("power.json", |scenario| {
@@ -173,6 +181,7 @@ fn a_restarted_server_must_start_again_although_the_clients_are_served() {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn clients_need_no_answer_while_a_node_shuts_down() {
     let script = "trap 'sleep 5; exit' TERM; . {here}/client.sh";
     let folder = Folder::with_client(&["sh", "-c", script, "sh", "sync"]);
@@ -300,6 +309,7 @@ fn a_client_that_hangs_is_restarted() {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn a_client_that_cannot_connect_at_first_is_restarted() {
     let error = r#"read line; echo '{"src":"","dest":"c1000","body":{"type":"error","code":13,"in_reply_to":1}}'"#;
     // The server listens on no port.

@@ -23,7 +23,12 @@ fn every_crate_has_the_lints_of_the_workspace() {
     let inherited = Value::Table(toml::toml! { workspace = true });
     let mut with_unsafe = shared.clone();
     with_unsafe["rust"]["unsafe_code"] = "deny".into();
-    let crates_with_unsafe = ["linux/Cargo.toml", "linux/tests/Cargo.toml", "tokio/Cargo.toml"];
+    let crates_with_unsafe = [
+        "linux/Cargo.toml",
+        "linux/tests/Cargo.toml",
+        "tokio/Cargo.toml",
+        "tokio/tests/Cargo.toml",
+    ];
     let may_be_unsafe = [
         "linux/src/tracer/raw.rs",
         "linux/tests/probe/lib.rs",

@@ -184,6 +184,7 @@ impl<R> Config<R> {
     /// time would only multiply its states. A new leader then also proposes all old slots at once, even those that a majority
     /// has reported as accepted.
     #[must_use]
+    #[doc(hidden)]
     pub fn for_search(self) -> Self {
         Self { is_searched: true, ..self }
     }

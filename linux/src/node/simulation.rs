@@ -9,7 +9,7 @@ use super::description::program::{Program, ProgramOfEachNode};
 use super::life::facts::line_in;
 use super::life::machine::Process;
 use super::life::mixed::RunsPrograms;
-use super::life::support::Support;
+use super::life::support::with_support;
 use super::logs::lines::Line;
 use crate::Message;
 use interregnum_core::{Contains, Machine, Mixed, NodeId, Span};
@@ -198,8 +198,7 @@ pub(super) fn add_programs<M: RunsPrograms, F: Frontend<M>>(
         roles.extend(version.program.roles.iter().map(|role| role.name));
         bugs.extend(version.occasion.planted_bug);
     }
-    let mut simulation =
-        simulation.with_programs(Support::default(), kind, roles).planted_bugs(bugs);
+    let mut simulation = with_support(simulation, kind, roles).planted_bugs(bugs);
     for (index, installation) in installations.iter().enumerate() {
         let end = if index + 1 == installations.len() { usize::MAX } else { index + 1 };
         for version in installation.versions() {

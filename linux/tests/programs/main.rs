@@ -9,3 +9,5 @@ mod io;
 mod nodes;
 mod support;
 mod tasks;
+#[path = "../../../examples/tickets/test.rs"]
+mod tickets;

@@ -122,7 +122,7 @@ impl<'i> Investigation<'i> {
         let &Self { system, scenario, monitor, .. } = self;
         let failed = &run.outcome;
         let profile = system.profile();
-        let affords_further_runs = profile.explanation.affords_further_runs;
+        let affords_further_runs = profile.affords_further_runs;
         let mut limit = SearchLimit::new(monitor, failed.seed, self.deadline);
         limit.compares_runs = self.effort != Effort::NONE || affords_further_runs;
         let mut reduced = None;

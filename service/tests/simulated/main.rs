@@ -104,6 +104,7 @@ fn with_slow_leader(ppm: i32) -> Simulation<Process> {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn the_worst_tolerated_clocks_keep_programs_apart() {
     let is_second_start = |line: &Line| line.text() == "begins in epoch 2";
     with_slow_leader(TOLERATED_PPM)
@@ -116,6 +117,7 @@ fn the_worst_tolerated_clocks_keep_programs_apart() {
 
 /// The programs overlap in about a third of the seeds.
 #[test]
+#[ignore = "takes a minute, so it runs every night"]
 fn clocks_with_twice_that_error_let_two_programs_work() {
     with_slow_leader(2 * TOLERATED_PPM).known_failures([ONE_AT_A_TIME.id]).assert_holds(0..6);
 }

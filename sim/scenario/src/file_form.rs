@@ -226,6 +226,7 @@ impl Scenario {
     }
 
     /// Lets each listed fault occur only once.
+    #[doc(hidden)]
     pub fn clear_repetitions(&mut self) {
         self.workload.remove(EVERY_KEY);
     }

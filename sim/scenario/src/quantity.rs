@@ -116,6 +116,7 @@ impl<'de, T: Deserialize<'de>> DurationOr<T> {
 ///
 /// # Errors
 /// Fails for any other value.
+#[doc(hidden)]
 pub fn read_range<'de, D: Deserializer<'de>>(deserializer: D) -> Result<[Duration; 2], D::Error> {
     #[derive(Deserialize)]
     #[serde(deny_unknown_fields)]
@@ -130,6 +131,7 @@ pub fn read_range<'de, D: Deserializer<'de>>(deserializer: D) -> Result<[Duratio
 }
 
 /// Lets the schema of an object also accept one duration. Each keyword applies to only one of the two types.
+#[doc(hidden)]
 pub fn allow_duration(schema: &mut Schema) {
     schema.insert("type".to_owned(), serde_json::json!(["object", "string"]));
     schema.insert("pattern".to_owned(), DURATION_PATTERN.into());

@@ -52,6 +52,7 @@ impl<'t> ScenarioReader<'t> {
 
     /// Returns true if the file has a wrong value at this path.
     #[must_use]
+    #[doc(hidden)]
     pub fn has_mistake_at(&self, path: &str) -> bool {
         self.mistakes.iter().any(|mistake| mistake.path == path)
     }

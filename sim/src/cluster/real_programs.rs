@@ -62,7 +62,7 @@ pub trait RealPrograms<M: Machine>: Debug + Send + Sync {
     /// Returns the sums over the runs of all threads since the last call.
     fn take_processor_time(&self) -> ProcessorTime;
 
-    // The run loop tells the programs the following, each time before the observers see it. After a failure, it tells nothing.
+    // The run loop tells the programs the following, each time before the observers see it.
 
     /// Learns the configuration of a node before the first node starts.
     #[doc(hidden)]

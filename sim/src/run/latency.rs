@@ -56,6 +56,7 @@ impl Latency {
     /// Returns the length of the longest outage if even a run that passes should mention it: at least 5 s, or at least 1 s and
     /// half of a run that took `virtual_ns`.
     #[must_use]
+    #[doc(hidden)]
     pub fn long_outage(&self, virtual_ns: u64) -> Option<Span> {
         let longest = Span::nanos(self.outages.iter().map(|outage| outage.lasted_ns).max()?);
         let limit = Span::nanos(virtual_ns / 2).clamp(Span::secs(1), Span::secs(5));

@@ -213,6 +213,16 @@ impl<'r, M: Machine> Observers<'r, M> {
             self.watch_service(cluster, now, event);
         }
         self.run_checks(cluster, now, event, kind);
+        // This comes last, because a violation of safety that the same call reveals matters more.
+        if kind == EventKind::Asked && self.service.has_stated_limits() && self.is_judging() {
+            self.judge_stated_limits(cluster, now);
+        }
+    }
+
+    #[inline(never)]
+    fn judge_stated_limits(&mut self, cluster: &Cluster<M>, now: TrueTime) {
+        self.service.judge_stated_limits(cluster, now, &mut self.report);
+        self.collect_report(now);
     }
 
     /// Shows an event to all checks that want its kind. Does nothing if a property has failed or the system claims
@@ -346,9 +356,6 @@ impl<'r, M: Machine> Observers<'r, M> {
         }
         let view = View::new(cluster, now).of_answer(self.answer == Answer::Serves);
         self.service.on_call_or_answer(view, event, &mut self.report);
-        if event.kind() == EventKind::Asked {
-            self.service.judge_stated_limits(cluster, now, &mut self.report);
-        }
         if self.report.has_failed() {
             self.collect_report(now);
         }

@@ -1,4 +1,5 @@
-//! The one door between a run and its real programs. The run loop tells them what happens, and asks them when they are ready.
+//! Starts the real programs of a run, and waits until they are ready. A run reaches its programs only through [`programs_of`],
+//! so it need not ask whether it has any.
 
 use super::Run;
 use super::timeline::ScheduledEvent;
@@ -82,6 +83,7 @@ impl<S: System> Run<'_, S> {
     }
 
     pub(super) fn tell_programs_of_calm(&self, healed: NodeSet) {
+        let Some(programs) = self.timeline.listening_programs() else { return };
         let view = self.timeline.view(&self.cluster);
         let mut nodes = Vec::new();
         for process in view.processes() {
@@ -91,6 +93,6 @@ impl<S: System> Run<'_, S> {
                 is_in_first_life: view.is_up(process) && view.start_count(process) <= 1,
             });
         }
-        self.programs.begin_calm_phase(healed, &nodes, Span::nanos(view.now().0));
+        programs.begin_calm_phase(healed, &nodes, Span::nanos(view.now().0));
     }
 }

@@ -14,7 +14,7 @@
 //!
 //! A test states only the time of a recovery, and computes no bound. So such a **stated limit** leaves out the first start,
 //! nodes that are not ready, and faults of clocks. It does not apply without any fault either, because healing then changes
-//! nothing, and a refusal may be the right answer.
+//! nothing, and a refusal may be the right answer. Each such limit has a stopwatch of its own, which these cases reset.
 //!
 //! **Outages** begin when a client waits and end when a client is served. The wait for the first answer is not an
 //! outage, because the system may first have to elect a leader. Three cases are outages nevertheless: a start that
@@ -199,6 +199,10 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
         self.stated_limits.push(StatedLimit { property, within, waiting_since: None });
     }
 
+    pub(crate) const fn has_stated_limits(&self) -> bool {
+        !self.stated_limits.is_empty()
+    }
+
     fn end_stated_waits(&mut self) {
         for limit in &mut self.stated_limits {
             limit.waiting_since = None;
@@ -212,7 +216,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
         now: TrueTime,
         report: &mut Report,
     ) {
-        if self.stated_limits.is_empty() || self.served_count == 0 {
+        if self.served_count == 0 {
             return;
         }
         let idle_time = now.since(std::mem::replace(&mut self.last_call_at, now));

@@ -1,4 +1,4 @@
-//! The runs that the simulator makes although nobody has asked for them. Their results are never shown.
+//! The runs that the simulator makes although nobody has asked for them.
 //!
 //! | run | reason | cost |
 //! | --- | --- | --- |

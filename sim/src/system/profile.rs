@@ -11,7 +11,8 @@ use interregnum_core::Span;
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Profile {
-    /// True if faults and clients begin only when all nodes are ready. Otherwise a fault can hit the first start.
+    /// True if the nodes need time to start. The run loop then tells them of each event, begins the faults and the clients only
+    /// when they are ready, and gives them a longer calm phase. Otherwise a fault can hit the first start.
     pub waits_until_ready: bool,
     /// True if a fault can name files as its target, and a trace tells what a power failure has taken from each file.
     pub tracks_files: bool,
@@ -36,11 +37,14 @@ pub struct Profile {
     pub saves_evidence: bool,
     /// True if a run depends on files of this computer, such as libraries, so that a replay must compare them.
     pub reads_host_files: bool,
+    /// True if runs are cheap enough to compute the odds of a failure, and to find a passing neighbour of each failed run.
+    pub affords_further_runs: bool,
     /// The odds of random faults.
     pub plan: PlanOdds,
     /// The phases and budgets of a reduction.
     pub reduction: ReductionRules,
-    /// The content and the size of the explanation of a failure.
+    /// The content and the size of the explanation of a failure. Stored results have no system, so an explanation chooses by its
+    /// trace. It has the limits of [`Self::PROGRAMS`] if nodes tell their activities, and otherwise those of [`Self::MACHINES`].
     pub explanation: ExplanationLimits,
 }
 
@@ -48,7 +52,8 @@ pub struct Profile {
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct PlanOdds {
-    /// The share of runs with many independent faults, if there are three or more servers. Other clusters have a third.
+    /// The share of runs with many independent faults, if there are three or more servers. Other clusters have a third, or
+    /// two thirds with shared disks.
     pub(crate) dense_ppm: u32,
     /// The share of runs with episodes that also have faults in the background.
     pub(crate) background_percent: u32,
@@ -137,8 +142,6 @@ pub struct ExplanationLimits {
     pub keeps_log: bool,
     /// True if a stall says so when no call is open. The client of a program often ends each call with its own timeout.
     pub tells_lack_of_calls: bool,
-    /// True if runs are cheap enough to compute the odds of a failure, and to find a passing neighbour of each failed run.
-    pub affords_further_runs: bool,
 }
 
 impl Profile {
@@ -156,6 +159,7 @@ impl Profile {
         may_be_refused: false,
         saves_evidence: false,
         reads_host_files: false,
+        affords_further_runs: true,
         plan: PlanOdds {
             dense_ppm: 333_333,
             background_percent: 100,
@@ -192,7 +196,6 @@ impl Profile {
             tells_all_faults: false,
             keeps_log: false,
             tells_lack_of_calls: true,
-            affords_further_runs: true,
         },
     };
 
@@ -206,7 +209,7 @@ impl Profile {
             reduces_again: false,
             ..Self::MACHINES.reduction
         },
-        explanation: ExplanationLimits { affords_further_runs: true, ..Self::PROGRAMS.explanation },
+        explanation: Self::PROGRAMS.explanation,
         ..Self::MACHINES
     };
 
@@ -231,6 +234,7 @@ impl Profile {
         may_be_refused: true,
         saves_evidence: true,
         reads_host_files: true,
+        affords_further_runs: false,
         plan: PlanOdds {
             // A cluster of real servers hardly works in a dense run.
             dense_ppm: 166_666,
@@ -274,7 +278,6 @@ impl Profile {
             tells_all_faults: true,
             keeps_log: true,
             tells_lack_of_calls: false,
-            affords_further_runs: false,
         },
     };
 

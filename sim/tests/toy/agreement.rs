@@ -1,8 +1,8 @@
 //! Tests of the check `Agreement`, which demands one durable value for each key. With each number as its own key, all
 //! values agree. With the same key for all numbers, they do not.
 
-use crate::system::{Toy, ToySystem};
-use crate::{base_scenario, prepare, prepare_system};
+use super::system::{Toy, ToySystem};
+use super::{base_scenario, prepare, prepare_system};
 use interregnum_sim::check::Finding;
 use interregnum_sim::prelude::*;
 use interregnum_sim::run::outcome::Observed;

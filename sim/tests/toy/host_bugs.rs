@@ -1,7 +1,7 @@
 //! Planted bugs of the host, used with a system outside the simulator's crate. The system only has to provide a
 //! scenario for each.
 
-use crate::system::ToySystem;
+use super::system::ToySystem;
 use interregnum_sim::campaign::conformance;
 use interregnum_sim::check::PlantedBug;
 use interregnum_sim::registry::{Registry, register};

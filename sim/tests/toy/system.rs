@@ -5,7 +5,7 @@
 //! An agent receives a number from a client and makes it durable on the shared disk. Then its worker makes it durable
 //! on the local disk, and the agent answers.
 
-use crate::agreement::{SAME, show_by_number, show_under_one_key};
+use super::agreement::{SAME, show_by_number, show_under_one_key};
 use interregnum_sim::prelude::*;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -244,6 +244,6 @@ impl System for ToySystem {
     }
 
     fn mutants(&self) -> &'static [PlantedBug] {
-        crate::host_bugs::PLANTED_BUGS
+        super::host_bugs::PLANTED_BUGS
     }
 }

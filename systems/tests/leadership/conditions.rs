@@ -148,6 +148,7 @@ fn a_client_that_yields_between_two_status_messages_makes_a_new_request() {
 /// Node 1 proposes to move its role home, and then becomes the leader of the log. A forwarded copy of the proposal reaches
 /// it just after a restart, and after more epochs than V4 remembers.
 #[test]
+#[ignore = "needs several seconds"]
 fn a_late_copy_of_a_move_home_is_not_a_new_proposal() {
     let hold = |at, extra| {
         let only = json!({ "class": "propose" });

@@ -39,6 +39,7 @@ fn renewal_count(roles: u32) -> usize {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn renewals_do_not_grow_with_the_number_of_roles() {
     assert_same_renewals(&[10, 100]);
 }

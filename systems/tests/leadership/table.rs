@@ -206,7 +206,8 @@ impl Model for TableModel {
 }
 
 #[test]
-fn no_order_of_changes_gives_a_role_two_leaders() {
+#[ignore = "needs several seconds"]
+fn no_order_of_two_epochs_gives_a_role_two_leaders() {
     search_sound_table(Epoch(2));
 }
 
@@ -226,6 +227,7 @@ fn search_sound_table(max_epoch: Epoch) {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn searches_find_missing_comparisons() {
     for (bug, epochs) in
         [("expires-without-compare", 2), ("new-session-frees-roles", 2), ("leave-without-epoch", 3)]

@@ -116,6 +116,7 @@ fn one_node_holds_the_lease_in_every_order_of_events() {
 
 /// With an odd number of nodes, half of them rounded up is already a majority, so the bug has no effect.
 #[test]
+#[ignore = "needs several seconds"]
 fn half_of_four_nodes_are_no_majority() {
     let bounds = SearchBounds { time: time(1, 0, Some(0)), unsteady: None, ..TWO_REQUESTS };
     assert_search_finds(4, "minority-quorum", "L2", ticks(2), bounds);

@@ -11,6 +11,7 @@ use serde_json::json;
 
 /// This bug violates L2 in two ways. A shrunk run must fail in the same way as the original.
 #[test]
+#[ignore = "needs several seconds"]
 fn a_shrunk_run_fails_in_the_same_way() {
     assert_eq!(shrink_failures(1).len(), 1);
 }

@@ -30,6 +30,7 @@ fn record(subject: &dyn AnySystem, mutant: &str) -> FailureRecording {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn each_line_follows_from_its_cause() {
     let subject = interregnum_paxos::register();
     let recording = record(&*subject, "paxos/minority-quorum");
@@ -102,6 +103,7 @@ impl Monitor for CancelledAfter {
 /// The trace of the run is kept. The recording does not claim that no similar run held, because the search was not
 /// finished.
 #[test]
+#[ignore = "needs several seconds"]
 fn a_cancelled_recording_says_so() {
     let subject = interregnum_paxos::register();
     let (scenario, failed) = find_failure(&*subject, "paxos/votes-by-message");

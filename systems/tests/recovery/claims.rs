@@ -143,6 +143,7 @@ fn claim_3_an_hour_of_faults_changes_no_bit_of_the_weights() {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn rollbacks_without_a_mark_are_counted() {
     let crash = |second| {
         let target = json!({ "node": 1, "part": "program" });

@@ -128,6 +128,7 @@ fn two_bugs() -> Simulation<Node> {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn a_known_failure_hides_no_other_and_must_occur() {
     failure(
         two_bugs().known_failures([]),

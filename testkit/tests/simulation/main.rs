@@ -1,7 +1,12 @@
 //! The verdicts and messages of tests. One machine serves all of them, because each machine compiles the simulator anew.
 
+#[path = "../../src/store/bucket.rs"]
+mod bucket;
 mod budgets;
 mod calls;
+#[path = "../../src/date.rs"]
+mod date;
+mod fast_paths;
 mod kinds;
 mod named_faults;
 mod properties;

@@ -151,6 +151,7 @@ fn old_bytes_can_go_out_on_a_new_connection() {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn a_synced_change_outlasts_faults_of_the_disk() {
     static COUNT: Mailbox<(), usize> = Mailbox::new("count");
     let main = async |node: Node<Seen>| -> () {

@@ -14,6 +14,9 @@ mod random_sockets;
 mod refusals;
 mod repeatable;
 mod sockets;
+#[expect(dead_code, reason = "only the unit tests of this file run here")]
+#[path = "../../src/tasks.rs"]
+mod tasks;
 mod threads;
 
 use interregnum_sim::registry::PreparedScenario;

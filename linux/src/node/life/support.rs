@@ -17,7 +17,7 @@ use interregnum_sim::cluster::{
 };
 use interregnum_sim::internal::NodeAtCalm;
 use interregnum_sim::scenario::{SeamTrigger, SocketFault};
-use interregnum_testkit::ProgramSupport;
+use interregnum_testkit::{Frontend, ProgramSupport, Simulation};
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::{io, panic, thread};
@@ -25,8 +25,18 @@ use std::{io, panic, thread};
 /// That of a main thread.
 const STACK_BYTES: usize = 8 << 20;
 
+/// Tells a simulation that the nodes of a kind run programs with these roles.
+pub(crate) fn with_support<M: RunsPrograms, F: Frontend<M>>(
+    simulation: Simulation<M, F>,
+    kind: Option<&'static str>,
+    roles: Vec<&'static str>,
+) -> Simulation<M, F> {
+    simulation.with_programs(Support::default(), kind, roles)
+}
+
+/// Its methods change the state of the run, so it is private.
 #[derive(Debug, Default)]
-pub(crate) struct Support {
+struct Support {
     processor_time: Mutex<ProcessorTime>,
 }
 

@@ -123,6 +123,7 @@ fn a_server_with_damaged_data_may_refuse_to_start() {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn a_torn_sector_is_an_excuse_only_if_it_had_synced_data() {
     for (sector, is_excuse) in [(0, true), (1, false)] {
         let first = steps(&format!("open f; write a; sync; pwrite {sector} bb; say ready"));

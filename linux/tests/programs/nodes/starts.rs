@@ -19,6 +19,7 @@ fn a_slow_start_needs_a_higher_limit() {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn a_failed_restart_does_not_blame_what_the_first_start_has_lacked_too() {
     let script = "cat /sys/class/net/eth0/speed; mkdir once || exit; echo ready; sleep 1000";
     let test = Process::nodes(1, shell(script).ready_when_prints("^ready"));

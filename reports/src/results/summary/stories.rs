@@ -13,6 +13,7 @@ use interregnum_sim::run::outcome::Outcome;
 impl ScenarioSummary {
     /// Takes the names of the system's nodes, and the properties of its lower layers.
     #[must_use]
+    #[doc(hidden)]
     pub fn of_system(self, system: &dyn AnySystem) -> Self {
         let lower = system.lower_properties().into_iter().map(|property| property.id.to_owned());
         let node_names = NodeNames::of(&system.node_kinds());
@@ -20,6 +21,7 @@ impl ScenarioSummary {
     }
 
     /// Adds the measures of a run, if there are several seeds. The runs in which an expected failure is missing are no fair sample.
+    #[doc(hidden)]
     pub fn add_measures(&mut self, system: &dyn AnySystem, outcome: &Outcome) {
         if self.seeds.count > 1 && !self.expects_failure() {
             self.distributions.add(outcome.seed, &Distributions::measures_of(system, outcome));
@@ -28,17 +30,20 @@ impl ScenarioSummary {
 
     /// Returns the seed with the worst value of the first measure.
     #[must_use]
+    #[doc(hidden)]
     pub fn worst_seed(&self) -> Option<u64> {
         self.distributions.shown().next().map(|distribution| distribution.worst_seed)
     }
 
     /// Keeps the run of [`Self::worst_seed`], and tells its story.
+    #[doc(hidden)]
     pub fn add_worst_run(&mut self, run: KeptRun, chronicle: &Chronicle) {
         self.story = Some(Story::of(&run.outcome, chronicle, &self.node_names));
         self.worst = Some(Box::new(run));
     }
 
     /// Tells the story of the only run. That of a violation is part of its explanation.
+    #[doc(hidden)]
     pub fn tell_story(&mut self, chronicle: &Chronicle) {
         if let Some(run) = self.only_run()
             && run.outcome.violation.is_none()

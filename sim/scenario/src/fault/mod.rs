@@ -18,7 +18,8 @@
 //!
 //! The `basic` kinds in `kinds!` below are fixed, because their types are released. To add a kind of fault, add a line under
 //! `named`. Files, `chaos.kinds`, the schema and the reports then know it. A system offers it in `listed_classes`. The
-//! simulator carries it out in `run::faults::effects`, and draws it in `run::plan::episodes::services`.
+//! simulator decodes it in `run::plan::action`, carries it out in `run::faults::effects`, and draws it in
+//! `run::plan::episodes::services`.
 
 #![deny(clippy::wildcard_enum_match_arm)]
 

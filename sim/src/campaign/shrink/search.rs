@@ -146,7 +146,8 @@ impl<'s> Search<'s> {
 
     /// Returns the events that a phase may spend, given its budget for machines at the default effort.
     fn budget(&self, events: u64) -> u64 {
-        self.effort.of(events) / self.rules.event_cost
+        // A limit on runs already allows for slow events.
+        self.effort.of(events) / if self.max_runs.is_none() { self.rules.event_cost } else { 1 }
     }
 
     fn spend(&mut self, events: u64) {

@@ -32,8 +32,9 @@ impl<S: System> Run<'_, S> {
             FaultAction::Basic => self.apply_basic(onset),
             FaultAction::Sigterm => self.send_sigterm(&onset),
             FaultAction::ThreadRests => self.let_threads_rest(onset),
+            // The machine asks its link for a fault of this class.
             FaultAction::Socket(ratio) | FaultAction::Store(ratio) => {
-                self.add_link_fault(onset, LinkEffect::Asked(ratio))
+                self.add_link_fault(onset, LinkEffect::Loss(ratio))
             }
             FaultAction::OldReplies(ratio) => self.keep_replies(onset, ratio, false),
             // The first request of the same class may come too early.

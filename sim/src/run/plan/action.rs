@@ -1,5 +1,5 @@
 //! Decodes each fault of a plan once. [`Fault`] is released and can gain no field, so it holds a named kind in the field of
-//! another kind, its carrier. Only files, hashes and events see that form.
+//! another kind, its carrier. The carrier still gives the targets, but does not decide what the fault does.
 
 use crate::scenario::{Fault, FaultFamily, MemberChange, NamedKind, Ratio};
 

@@ -62,7 +62,7 @@ pub(crate) struct ResolvedFilter {
 /// The effect of a fault on a message.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum LinkEffect {
-    /// This share of messages is lost.
+    /// This share of messages is lost. A machine that asks for a fault of the filter's class gets one as often.
     Loss(Ratio),
     /// This share of messages arrives twice.
     Duplication(Ratio),
@@ -75,8 +75,6 @@ pub(crate) enum LinkEffect {
     /// The node is slow: everything takes this many times as long until the given time. Work that is left then
     /// continues at normal speed.
     Slow(u16, TrueTime),
-    /// A machine that asks for a fault of its class gets one in this share of the cases. It hits no message.
-    Asked(Ratio),
 }
 
 impl ResolvedFilter {
@@ -143,7 +141,6 @@ impl LinkFault {
             {
                 return Some(Miss::Ratio);
             }
-            LinkEffect::Asked(_) => {}
             LinkEffect::Loss(_) => {
                 *outcome = SendOutcome::Lost(DropCause::Fault);
                 return None;
@@ -182,10 +179,9 @@ impl LinkFault {
         self.ratio_of_class(class, ends).is_some_and(|ratio| self.rng.clone().chance(ratio))
     }
 
-    /// Returns the ratio if this is a fault of this class, on the link between these nodes. A service of the user gets its own
-    /// faults as a `loss`.
+    /// Returns the ratio if this is a `loss` of this class, on the link between these nodes.
     fn ratio_of_class(&self, class: &str, [one, other]: [NodeId; 2]) -> Option<Ratio> {
-        let (LinkEffect::Asked(ratio) | LinkEffect::Loss(ratio)) = self.effect else { return None };
+        let LinkEffect::Loss(ratio) = self.effect else { return None };
         let ResolvedFilter { ends, peers, message_class, .. } = &self.filter;
         let leads = |from, to| {
             ends.nodes.contains(from) && peers.as_ref().is_none_or(|it| it.nodes.contains(to))

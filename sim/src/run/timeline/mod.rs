@@ -163,7 +163,7 @@ impl<'r, M: Machine> Timeline<'r, M> {
 
     /// A failure ends the run, so the programs learn nothing after it.
     #[inline(always)]
-    fn listening_programs(&self) -> Option<&'r dyn RealPrograms<M>> {
+    pub(crate) fn listening_programs(&self) -> Option<&'r dyn RealPrograms<M>> {
         let programs = self.programs?;
         std::hint::cold_path();
         self.observers.failure.is_none().then_some(programs)
