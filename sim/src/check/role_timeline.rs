@@ -1,6 +1,7 @@
 //! The ready-made timeline of a role for reports: which process had the role, and when. It judges nothing.
 
 use super::{Check, CopyableCheck, PropertyCounts, Report, RoleLane, View};
+use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_core::{FingerprintHasher, Machine, ProcessId, StableHash};
 use std::fmt::{self, Debug};
@@ -17,6 +18,8 @@ pub struct RoleTimeline<M, F = fn(&M) -> bool> {
     machine: PhantomData<fn(&M)>,
     /// The processes that have the role. A former leader may not know yet that it was replaced.
     holders: Vec<ProcessId>,
+    /// An event comes before its step, so the result of that step can be seen only at the next event.
+    unseen_step: Option<(ProcessId, TrueTime)>,
 }
 
 impl<M: Machine> RoleTimeline<M> {
@@ -32,7 +35,32 @@ impl<M: Machine, F: Fn(&M) -> bool> RoleTimeline<M, F> {
     #[must_use]
     pub fn with_closure(name: &str, has_role: F) -> Self {
         let lane = RoleLane::new(name, "led");
-        Self { lane, has_role, machine: PhantomData, holders: Vec::new() }
+        Self { lane, has_role, machine: PhantomData, holders: Vec::new(), unseen_step: None }
+    }
+
+    fn see_last_step(&mut self, view: View<'_, M>) {
+        if let Some((process, at)) = self.unseen_step
+            && let Some(machine) = view.machine(process)
+        {
+            self.unseen_step = None;
+            self.set_role(process, (self.has_role)(machine), at, "gave up");
+        }
+    }
+
+    /// `why` is the reason for which a holder loses the role.
+    fn set_role(&mut self, process: ProcessId, has_role: bool, at: TrueTime, why: &str) {
+        let known = self.holders.iter().position(|holder| *holder == process);
+        match (known, has_role) {
+            (None, true) => {
+                self.holders.push(process);
+                self.lane.begin_beside(process.to_string(), at);
+            }
+            (Some(index), false) => {
+                self.holders.remove(index);
+                self.lane.end(&process.to_string(), at, why);
+            }
+            _ => {}
+        }
     }
 }
 
@@ -43,6 +71,7 @@ impl<M, F: Clone> Clone for RoleTimeline<M, F> {
             has_role: self.has_role.clone(),
             machine: PhantomData,
             holders: self.holders.clone(),
+            unseen_step: self.unseen_step,
         }
     }
 }
@@ -78,26 +107,17 @@ impl<M: Machine, F: Fn(&M) -> bool + Clone + Send + Sync + 'static> Check<M>
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, _: &mut Report) {
         let Some(process) = event.process() else { return };
-        let has_stopped = matches!(event, Event::Crashed { .. } | Event::Halted { .. });
-        // During a step, no machine can be seen.
-        let has_role = match view.machine(process) {
-            _ if has_stopped => false,
-            Some(machine) => (self.has_role)(machine),
-            None => return,
-        };
-        let known = self.holders.iter().position(|holder| *holder == process);
-        match (known, has_role) {
-            (None, true) => {
-                self.holders.push(process);
-                self.lane.begin_beside(process.to_string(), view.now());
-            }
-            (Some(index), false) => {
-                self.holders.remove(index);
-                let why = if has_stopped { "stopped" } else { "gave up" };
-                self.lane.end(&process.to_string(), view.now(), why);
-            }
-            _ => {}
+        self.see_last_step(view);
+        if matches!(event, Event::Crashed { .. } | Event::Halted { .. }) {
+            self.unseen_step.take_if(|(stepping, _)| *stepping == process);
+            self.set_role(process, false, view.now(), "stopped");
+        } else {
+            self.unseen_step = Some((process, view.now()));
         }
+    }
+
+    fn finish(&mut self, view: View<'_, M>, _: &mut Report) {
+        self.see_last_step(view);
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {
