@@ -271,7 +271,14 @@ fn find_source(requested: Option<&str>) -> Result<SourceLocation, String> {
     if let Some(url) =
         requested.filter(|requested| requested.contains("://") || requested.starts_with("git@"))
     {
-        return Ok(SourceLocation::Git(url.to_owned()));
+        // Cargo refuses the short form `git@HOST:PATH`.
+        let url = match url.split_once(':') {
+            Some((host, path)) if !url.contains("://") => {
+                format!("ssh://{host}/{}", path.trim_start_matches('/'))
+            }
+            _ => url.to_owned(),
+        };
+        return Ok(SourceLocation::Git(url));
     }
     let folder = Path::new(requested.unwrap_or(env!("CARGO_MANIFEST_DIR")));
     let has_source = folder.join("Cargo.toml").is_file() && folder.join("sim/Cargo.toml").is_file();
