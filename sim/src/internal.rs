@@ -1,5 +1,6 @@
 //! Items for the other crates of this project. They may change in any release.
 
+pub use crate::campaign::file_names::plain_name;
 pub use crate::cluster::real_programs::NodeAtCalm;
 pub use crate::run::chronicle::{Chronicle, Chronicler, Entry};
 pub use crate::system::profile::{ExplanationLimits, PlanOdds, Profile, ReductionRules};

@@ -16,6 +16,7 @@ use interregnum_reports::{documents, github, junit, terminal};
 use interregnum_sim::campaign::audit::{PrepareBugError, PreparedBug, try_planted_bug};
 use interregnum_sim::campaign::{Seeds, SimulatorFailure};
 use interregnum_sim::check::{BugExemption, PlantedBug};
+use interregnum_sim::internal::plain_name;
 use interregnum_sim::registry::{AnySystem, LoadedScenario, load_scenario};
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::verdict::Verdict;
@@ -239,7 +240,7 @@ impl AuditSession<'_> {
         investigation.records = true;
         investigation.explains_original = true;
         let mut failure = investigation.investigate(run);
-        let name = bug.mutant.id.replace('/', "-") + suffix;
+        let name = plain_name(bug.mutant.id) + suffix;
         self.progress
             .line
             .suspend(|| store.store(&mut failure, (&loaded.scenario, &name), self.io));

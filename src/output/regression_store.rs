@@ -7,6 +7,7 @@ use crate::exit::Exit;
 use crate::io::Io;
 use interregnum_reports::documents::ReportFile;
 use interregnum_reports::failure::InvestigatedFailure;
+use interregnum_sim::internal::plain_name;
 use interregnum_sim::registry::AnySystem;
 use interregnum_sim::scenario::{Scenario, Seed, scenario_hash, to_formatted_json};
 use std::fs::File;
@@ -105,9 +106,9 @@ impl RegressionStore {
     }
 }
 
-/// Returns a name that can be part of a file name: without control characters, and not too long.
+/// Returns a plain name that leaves room for a seed and a hash.
 pub(crate) fn shorten_name(name: &str) -> String {
-    name.chars().filter(|c| !c.is_control()).take(MAX_NAME_CHARS).collect()
+    plain_name(name).chars().take(MAX_NAME_CHARS).collect()
 }
 
 /// Returns the first digits of a scenario's hash, for a file name.

@@ -8,6 +8,7 @@ pub mod compare;
 mod conformance;
 mod determinism;
 mod excerpts;
+pub(crate) mod file_names;
 pub mod further_seeds;
 pub mod fuzz;
 pub mod odds;

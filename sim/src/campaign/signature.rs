@@ -9,6 +9,7 @@
 //! The words up to the first semicolon identify a finding. To reword a description, change only its values and the part
 //! after that semicolon, or change the explanation.
 
+use super::file_names::plain_name;
 use crate::run::outcome::{Observed, Outcome};
 use crate::run::verdict::Judgement;
 use crate::scenario::Scenario;
@@ -57,7 +58,7 @@ impl Signature {
     pub fn id(&self) -> String {
         let Self { of, by, what } = self;
         let hash = Fingerprint::of(format!("{of}\n{by}\n{what}").as_str()).to_string();
-        format!("{by}-{}", &hash[..DIGITS])
+        format!("{}-{}", plain_name(by), &hash[..DIGITS])
     }
 }
 

@@ -15,6 +15,7 @@ use interregnum_reports::stored;
 use interregnum_reports::{KeptRun, ScenarioInfo};
 use interregnum_sim::campaign::run_checked;
 use interregnum_sim::campaign::shrink::{Effort, ShrinkError, ShrunkRun};
+use interregnum_sim::internal::plain_name;
 use interregnum_sim::registry::LoadedScenario;
 use interregnum_sim::run::verdict::judge;
 use interregnum_sim::scenario::{Expectation, Scenario, Seed, to_formatted_json};
@@ -35,20 +36,67 @@ pub(super) const RETRY_SEEDS: u64 = 20;
 
 /// Returns one scenario for each earlier finding, sorted. It is the smallest one if the finding was shrunk.
 pub(super) fn known_scenarios(out: &Path) -> Result<Vec<PathBuf>, String> {
-    let folder = out.join(FINDINGS_FOLDER);
-    let with_path = |error| write_error(&folder, &error);
-    let entries = match fs::read_dir(&folder) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-        entries => entries.map_err(with_path)?,
-    };
+    let findings = out.join(FINDINGS_FOLDER);
+    let mut folders = Vec::new();
+    add_finding_folders(&findings, &mut folders)?;
     let mut scenarios = Vec::new();
-    for entry in entries {
-        let finding_folder = entry.map_err(with_path)?.path();
-        let files = [SMALLEST_FILE, SCENARIO_FILE].map(|name| finding_folder.join(name));
-        scenarios.extend(files.into_iter().find(|file| file.is_file()));
+    for folder in folders {
+        let id = folder.strip_prefix(&findings).unwrap_or(&folder).to_string_lossy().into_owned();
+        let has_old_name =
+            id != plain_id(&id) && read_finding(out, &id).is_some_and(|it| it.found.id == id);
+        if has_old_name {
+            scenarios.extend(scenario_in(&with_plain_name(&findings, &id)));
+        } else if folder.parent() == Some(&findings) {
+            // A user may have moved the deeper ones aside.
+            scenarios.extend(scenario_in(&folder));
+        }
     }
     scenarios.sort();
     Ok(scenarios)
+}
+
+fn scenario_in(folder: &Path) -> Option<PathBuf> {
+    [SMALLEST_FILE, SCENARIO_FILE].map(|name| folder.join(name)).into_iter().find(|it| it.is_file())
+}
+
+/// Earlier versions named a finding by the message of its assertion, so a slash has put it into a further folder.
+fn add_finding_folders(parent: &Path, folders: &mut Vec<PathBuf>) -> Result<(), String> {
+    let with_path = |error| write_error(parent, &error);
+    let entries = match fs::read_dir(parent) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        entries => entries.map_err(with_path)?,
+    };
+    for entry in entries {
+        let entry = entry.map_err(with_path)?;
+        if scenario_in(&entry.path()).is_some() {
+            folders.push(entry.path());
+        } else if entry.file_type().map_err(with_path)?.is_dir() {
+            add_finding_folders(&entry.path(), folders)?;
+        }
+    }
+    Ok(())
+}
+
+/// Gives the folder of such a finding its present name, and returns its path. If that fails, the finding is retried where it is.
+fn with_plain_name(findings: &Path, id: &str) -> PathBuf {
+    let folder = findings.join(id);
+    let renamed = findings.join(plain_id(id));
+    if renamed.exists() || fs::rename(&folder, &renamed).is_err() {
+        return folder;
+    }
+    for parent in folder.ancestors().skip(1).take_while(|parent| *parent != findings) {
+        // This removes only an empty folder.
+        _ = fs::remove_dir(parent);
+    }
+    renamed
+}
+
+/// Returns the id that this version gives to a finding of any version.
+pub(super) fn plain_id(id: &str) -> String {
+    match id.rsplit_once('-') {
+        Some((property, hash)) => format!("{}-{}", plain_name(property), plain_name(hash)),
+        None => plain_name(id),
+    }
 }
 
 /// Reads a stored finding.

@@ -1,7 +1,7 @@
 //! Merges the parts of a campaign that ran on several machines. It reads only their journals, so killed parts can be
 //! merged, too.
 
-use super::findings::{FINDINGS_FOLDER, SMALLEST_FILE, place_finding_file};
+use super::findings::{FINDINGS_FOLDER, SMALLEST_FILE, place_finding_file, plain_id};
 use super::folder;
 use super::further_findings::{self, FurtherFindings};
 use super::journal::{self, Entry, Journal, JournalContent, Schedule};
@@ -15,7 +15,7 @@ use crate::output::report_folder::{JOURNAL_FILE, LIST_FILE};
 use interregnum_reports::fuzz::{CampaignResults, FoundBug, FurtherFinding, merge_campaign};
 use interregnum_reports::terminal::Verbosity;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 
 /// Writes the report on a campaign whose parts are in these folders.
@@ -175,7 +175,11 @@ fn copy_finding(
     parts: &[(PathBuf, CampaignResults)],
     out: &Path,
 ) -> Result<(), String> {
-    let target = out.join(FINDINGS_FOLDER).join(&finding.id);
+    // The id of an earlier version may lead out of the folder.
+    let stays_inside =
+        Path::new(&finding.id).components().all(|it| matches!(it, Component::Normal(_)));
+    let name = if stays_inside { finding.id.clone() } else { plain_id(&finding.id) };
+    let target = out.join(FINDINGS_FOLDER).join(name);
     let folder_of = |matches: &dyn Fn(&FoundBug) -> bool| {
         let part = parts.iter().find(|(_, part)| {
             part.findings.iter().any(|other| other.id == finding.id && matches(other))

@@ -34,6 +34,7 @@ use crate::story::Story;
 use crate::{KeptRun, ScenarioInfo, ScenarioSummary};
 pub(crate) use audit::of_audit;
 pub(crate) use index::of_run;
+use interregnum_sim::internal::plain_name;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 /// The highest number of runs that one page shows in detail.
@@ -98,9 +99,7 @@ pub(crate) fn run_file_name(index: usize, run: &KeptRun) -> String {
 
 /// Returns the name of the files for a run of a planted bug.
 pub(crate) fn bug_file_name(id: &str, suffix: &str) -> String {
-    let to_plain = |c: char| if c.is_ascii_alphanumeric() || "-_".contains(c) { c } else { '-' };
-    let name: String = id.chars().take(80).map(to_plain).collect();
-    name + suffix
+    plain_name(id) + suffix
 }
 
 /// Returns a complete page with this title and body.
