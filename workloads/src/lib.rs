@@ -19,6 +19,12 @@ mod history;
 mod load;
 mod protocol;
 
+/// Items for the other crates of this project. They may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::checks::checks_never_naming;
+}
+
 pub use checks::{PROPERTIES, PROTOCOL, SERVED, checks};
 pub use clients::Clients;
 pub use history::History;

@@ -71,6 +71,8 @@ impl Collection for Broadcast {
 
 pub(super) struct Elements<C> {
     callers: Callers,
+    /// The nodes that no read names, so none waits for them.
+    unnamed: NodeSet,
     recovery: Span,
     watch_time: Span,
     fails_on_dirty_reads: bool,
@@ -183,9 +185,10 @@ impl Gap {
 }
 
 impl<C: Collection> Elements<C> {
-    pub(super) fn new(load: &Load, callers: Callers, recovery: Span) -> Self {
+    pub(super) fn new(load: &Load, callers: Callers, unnamed: NodeSet, recovery: Span) -> Self {
         Self {
             callers,
+            unnamed,
             recovery,
             // Each run that passes costs this time, and it must have room for several reads of each client.
             watch_time: recovery.mul_div_floor(1, 6).max(load.pause.0.times(10)),
@@ -470,7 +473,7 @@ impl<M: Machine<Call = Request, Reply = Reply>, C: Collection> CheckRule<M> for 
                 self.sent.insert(element);
             }
             if let (Some(calm), Some(_)) = (self.calm, call.server()) {
-                self.add_sources(calm.healed);
+                self.add_sources(calm.healed.difference(self.unnamed));
             }
         }
         if let Some(exchange) = self.requests.follow(event, view.now()) {

@@ -2,6 +2,7 @@
 
 mod collection;
 mod coverage;
+mod early_service;
 mod key_value;
 mod lock;
 mod service;
@@ -50,19 +51,33 @@ pub fn checks<M: Machine<Call = Request, Reply = Reply>>(
     callers: Callers,
     recovery: Span,
 ) -> Vec<Box<dyn Check<M>>> {
+    checks_never_naming(load, callers, NodeSet::EMPTY, recovery)
+}
+
+/// Like [`checks`], for clients with [`Clients::never_naming`](crate::Clients::never_naming).
+#[must_use]
+pub fn checks_never_naming<M: Machine<Call = Request, Reply = Reply>>(
+    load: &Load,
+    callers: Callers,
+    unnamed: NodeSet,
+    recovery: Span,
+) -> Vec<Box<dyn Check<M>>> {
     let forms = Forms::default().into_check();
     let service = service::Service::new(load.name, callers, load.calm_bound(recovery)).into_check();
     let coverage = coverage::Coverage::new(callers, load.keys).into_check();
+    let early_service = early_service::EarlyService::default().into_check();
     let own = match load.name {
         Kind::Echo => Echoes::default().into_check(),
         Kind::UniqueIds => unique_ids::UniqueIds::default().into_check(),
-        Kind::Broadcast => Elements::<Broadcast>::new(load, callers, recovery).into_check(),
+        Kind::Broadcast => {
+            Elements::<Broadcast>::new(load, callers, unnamed, recovery).into_check()
+        }
         Kind::LinKv => key_value::check(),
-        Kind::Set => Elements::<Set>::new(load, callers, recovery).into_check(),
+        Kind::Set => Elements::<Set>::new(load, callers, unnamed, recovery).into_check(),
         Kind::Lock => lock::Holders::new(callers).into_check(),
     };
     // The first failure counts, and a wrong result is worse than a lack of service.
-    vec![forms, own, service, coverage]
+    vec![forms, own, service, coverage, early_service]
 }
 
 /// A calm phase that has healed enough nodes to serve.

@@ -43,6 +43,8 @@ pub(crate) enum Variant {
     /// Leaves the outcome of every tenth `add` unknown, and returns these elements only in the first 3 s.
     ReadsDirty,
     RefusesMost,
+    /// Refuses all requests but the first eight, until 7 s.
+    StopsEarly,
     RefusesOneClient,
     RefusesOneKey,
     RefusesReleases,
@@ -106,6 +108,7 @@ impl Node {
 
     fn refuses(&self, variant: Variant, client: Client, request: Request) -> bool {
         match variant {
+            Variant::StopsEarly => self.request_count > 8 && !self.is_past_faults,
             Variant::RefusesAll => true,
             Variant::RefusesMost => self.has_turned && !self.request_count.is_multiple_of(13),
             Variant::RefusesOneClient => client == Client(1),

@@ -97,6 +97,7 @@ fn an_inconclusive_run_names_the_requests_that_lack_results() {
         (Variant::RefusesUpdatesOfOneClient, "lock", "no update of "),
         (Variant::RefusesOneKey, "lin-kv", "no `read` of the key 3"),
         (Variant::StartsLate, "set", "no update succeeded"),
+        (Variant::StopsEarly, "set", "for nine tenths of the time"),
         (Variant::RefusesReleases, "lock", "no `release`"),
         (Variant::LocksForOneClient, "lock", "fewer than two clients"),
     ] {
@@ -136,5 +137,20 @@ fn an_element_from_the_end_of_the_recovery_must_not_be_lost() {
     for (workload, property) in [("set", "W11"), ("broadcast", "W7")] {
         let outcomes = run(Variant::LosesLateElements, &without_faults(workload), 2);
         assert_failed(&outcomes, property, " acknowledged ");
+    }
+}
+
+#[test]
+fn a_lasting_fault_explains_that_nobody_is_served_unless_it_hits_a_clock() {
+    for (kind, fields, is_excused) in [
+        ("pause", json!({ "target": { "node": 3 } }), true),
+        ("clock_rate", json!({ "target": { "node": 0 }, "ppm": 100 }), false),
+    ] {
+        let scenario =
+            scenario("set", &json!({ "faults": [{ "at": "0s", "for": "6s", kind: fields }] }));
+        for outcome in run(Variant::StopsEarly, &scenario, 1) {
+            let is_reported = outcome.caveats.iter().any(|it| it.what.contains("nine tenths"));
+            assert_ne!(is_reported, is_excused, "{kind}: {:?}", outcome.caveats);
+        }
     }
 }

@@ -9,7 +9,8 @@ use crate::node::simulation::{REQUIRED_ROLE_PREFIX, add_programs};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{Duration, SeamTrigger};
 use interregnum_testkit::{Conventions, Frontend, Simulation};
-use interregnum_workloads::{Callers, Clients, Kind, Load, PROPERTIES, SERVED, checks};
+use interregnum_workloads::internal::checks_never_naming;
+use interregnum_workloads::{Callers, Clients, Kind, Load, PROPERTIES, SERVED};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::slice;
@@ -132,7 +133,9 @@ impl Frontend<Process> for Cli {
             return Vec::from_iter((!requires_role).then(|| SomeCheck.into_check()));
         }
         let callers = Callers::Local(client_nodes(system));
-        let mut checks = checks(setup.load, callers, setup.settings.recovery.0);
+        let unnamed = nodes_without_data(system, setup);
+        let mut checks =
+            checks_never_naming(setup.load, callers, unnamed, setup.settings.recovery.0);
         let kinds = system.node_kinds().iter().map(|kind| kind.nodes).collect();
         checks.push(PreferredServers::new(kinds).into_check());
         checks
