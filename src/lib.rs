@@ -87,7 +87,7 @@ where
         let mut workload = None;
         if let Some(path) = &args.programs {
             let (with_programs, of_file) =
-                input::programs::program_with_programs(program, path, io)?;
+                input::programs::program_with_programs(program, path, &mut args.command, io)?;
             own = Some(with_programs);
             workload = of_file;
         }

@@ -12,7 +12,7 @@ use std::sync::Arc;
 pub(crate) const BLOCK_BYTES: u64 = 4_096;
 
 /// The bytes of a file.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Content {
     pub(crate) length: u64,
     /// The sectors by their numbers. They share their bytes with the records on the disk.

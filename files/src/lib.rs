@@ -19,6 +19,7 @@ mod names;
 mod records;
 mod recovered_content;
 mod recovery;
+mod saved_file;
 mod syncs;
 #[cfg(test)]
 mod tests;
@@ -31,6 +32,8 @@ pub use records::{
     SECTOR_BYTES, SyncId, Ticket, lose_whole_blocks,
 };
 pub use recovery::{Cache, FirstFiles};
+#[doc(hidden)]
+pub use saved_file::SavedFile;
 
 use interregnum_core::{DiskError, DiskSlot, FingerprintHasher, StableHash, WallTime};
 use names::Journal;

@@ -15,7 +15,7 @@ use std::ops::Range;
 const SERIAL_BITS: u32 = 40;
 
 /// The files that count as durable before the first life. The disk holds only the differences from them.
-pub struct FirstFiles(Store);
+pub struct FirstFiles(pub(crate) Store);
 
 /// What the real kernel would keep when all processes of a node crash, but the simulated disk does not have.
 #[derive(Clone, Default)]

@@ -18,6 +18,8 @@ pub(crate) const WRITE_BACK_CHANGES: usize = 1 << 17;
 #[derive(Default)]
 pub(crate) struct Disk {
     changes: Vec<DiskChange>,
+    /// True if two of these changes hold one write to one page, because its sectors have no consecutive slots.
+    splits_page: bool,
     /// True if the owner of the store follows [`Ticket::covers`]. Otherwise each sync covers its whole volume.
     pub(crate) separates_files: bool,
     /// The changes for which no sync has begun.
@@ -64,6 +66,22 @@ impl Batch {
     }
 }
 
+impl Record {
+    /// Returns true if its bytes follow those with which a change ends.
+    fn continues(&self, change: &DiskChange) -> bool {
+        let DiskChange::Write(_, records) = change else { return false };
+        let Some(last) = records.last().filter(|last| last.file() == self.file()) else {
+            return false;
+        };
+        match (&last.body, &self.body) {
+            (Body::Data { changed: earlier, .. }, Body::Data { changed, .. }) => {
+                earlier.end == changed.start
+            }
+            _ => false,
+        }
+    }
+}
+
 impl Disk {
     fn group(&self, volume: u8, file: Option<FileId>) -> Group {
         Group { volume, file: if self.separates_files { file } else { None } }
@@ -96,7 +114,11 @@ impl Disk {
             {
                 records.push(record);
             }
-            _ => self.changes.push(DiskChange::Write(place, vec![record])),
+            previous => {
+                self.splits_page |=
+                    continues_block && previous.is_some_and(|it| record.continues(it));
+                self.changes.push(DiskChange::Write(place, vec![record]));
+            }
         }
     }
 
@@ -172,6 +194,12 @@ impl Store {
             self.disk.last_write_back = self.sync_all().pop();
         }
         std::mem::take(&mut self.disk.changes)
+    }
+
+    /// Returns true if a crash between two of the changes since the last call could tear a page, which `SIGKILL` cannot.
+    #[doc(hidden)]
+    pub fn take_split_page(&mut self) -> bool {
+        std::mem::take(&mut self.disk.splits_page)
     }
 
     /// Returns the number of sectors, names and lengths that this life has written.

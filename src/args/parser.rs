@@ -1,6 +1,6 @@
 //! Builds the parser for a program, and improves its error messages.
 
-use super::{Args, EXIT_CODES, FuzzArgs, RunArgs, Subcommand, examples};
+use super::{Args, EXIT_CODES, FuzzArgs, RunArgs, ScenarioSubcommand, Subcommand, examples};
 use crate::Program;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::parser::ValueSource;
@@ -33,8 +33,13 @@ where
 }
 
 impl Args {
-    /// Lets `run` and `fuzz` use the built-in scenario of a workload, if the options or the programs file name one.
+    /// Lets `run`, `fuzz` and `scenario new` use the built-in scenario of a workload, if the options or the programs file name one.
     pub(crate) fn apply_workload(&mut self, of_programs: Option<&str>) -> Result<(), &'static str> {
+        if let Subcommand::Scenario(ScenarioSubcommand::New { workload: workload @ None, .. }) =
+            &mut self.command
+        {
+            *workload = of_programs.map(str::to_owned);
+        }
         let (Subcommand::Run(RunArgs { paths, without_file, .. })
         | Subcommand::Fuzz(FuzzArgs { paths, without_file, .. })) = &mut self.command
         else {

@@ -74,7 +74,7 @@ pub(crate) enum ScenarioSubcommand {
         /// The system under test. Default: the first one known.
         #[arg(long, value_name = "SYSTEM")]
         system: Option<String>,
-        /// The workload of real programs or of a module. Default: lin-kv.
+        /// The workload of real programs or of a module. Default: that of the programs file, or else lin-kv.
         #[arg(long, value_parser = WORKLOADS, value_name = "NAME", hide = LACKS_WORKLOADS)]
         workload: Option<String>,
     },

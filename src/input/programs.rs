@@ -1,6 +1,7 @@
 //! `--programs`: runs the command for unchanged Linux programs.
 
 use crate::Program;
+use crate::args::Subcommand;
 use crate::exit::CliError;
 use crate::io::Io;
 use interregnum_sim::registry::AnySystem;
@@ -20,10 +21,11 @@ mod available {
     use std::path::PathBuf;
 
     /// Returns the program whose only system runs the programs in this file, and the workload that follows from the
-    /// file. Mistakes in the file are printed.
+    /// file. Tells a campaign the hash of its root folders. Mistakes in the file are printed.
     pub(crate) fn program_with_programs(
         program: &Program,
         path: &Path,
+        command: &mut Subcommand,
         io: &mut Io,
     ) -> Result<(Program, Option<String>), CliError> {
         let with_path = |error| path_error(path, &error);
@@ -42,6 +44,9 @@ mod available {
                 return Err(CliError::PRINTED);
             }
         };
+        if let Subcommand::Fuzz(args) = command {
+            args.root_hash = programs.hash_root_folders().map(|hash| hash.to_string());
+        }
         let subject = subject_of(&programs);
         let mut workload = programs.workload().map(str::to_owned);
         let system = programs.into_system();
@@ -102,6 +107,7 @@ mod available {
     pub(crate) fn program_with_programs(
         _: &Program,
         _: &Path,
+        _: &mut Subcommand,
         _: &mut Io,
     ) -> Result<(Program, Option<String>), CliError> {
         Err(MISSING.into())

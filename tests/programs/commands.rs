@@ -3,19 +3,19 @@
 use super::*;
 use std::os::unix::fs::PermissionsExt;
 
-fn server(name: &str, script: &str) -> Value {
+pub(super) fn server(name: &str, script: &str) -> Value {
     let script = format!("{script}\necho ready; exec sleep 10000");
     json!({ "name": name, "command": ["sh", "-c", script], "ready_when_prints": "^ready" })
 }
 
-fn with(mut object: Value, fields: Value) -> Value {
+pub(super) fn with(mut object: Value, fields: Value) -> Value {
     object.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
     object
 }
 
 impl Folder {
     /// Writes `p.json` without a client, and the commands into the folder `c`.
-    fn with_commands(servers: Value, commands: &[(&str, &str)]) -> Self {
+    pub(super) fn with_commands(servers: Value, commands: &[(&str, &str)]) -> Self {
         let folder = Self(tempfile::tempdir().unwrap());
         let mut file = json!({ "version": 1, "servers": servers });
         fs::create_dir(folder.0.path().join("c")).unwrap();
@@ -27,7 +27,7 @@ impl Folder {
         folder
     }
 
-    fn write_command(&self, name: &str, script: &str) {
+    pub(super) fn write_command(&self, name: &str, script: &str) {
         self.write(&format!("c/{name}"), format!("#!/bin/sh\nset -e\n{script}\n"));
         let path = self.0.path().join("c").join(name);
         fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
@@ -35,7 +35,7 @@ impl Folder {
 
     /// Runs a scenario with these further fields, and returns the output.
     #[track_caller]
-    fn run_with(&self, nodes: u8, fields: Value, code: i32) -> String {
+    pub(super) fn run_with(&self, nodes: u8, fields: Value, code: i32) -> String {
         let scenario = json!({ "version": 1, "title": "t", "system": "programs", "cluster": { "nodes": nodes } });
         self.write("s.json", with(scenario, fields));
         let printed = self.run("run s.json --programs p.json --reduction 0%", code);
@@ -47,7 +47,7 @@ fn only_commands() -> Value {
     json!({ "chaos": { "for": "3s", "kinds": ["command"], "exact": true } })
 }
 
-fn calm() -> Value {
+pub(super) fn calm() -> Value {
     json!({ "duration": "1s" })
 }
 
@@ -221,7 +221,7 @@ fn a_command_replaces_a_member() {
     assert_has(&folder.run_with(3, replace, 1), "new-0 prints a line");
 }
 
-fn with_leaders(script: &str, role: Value) -> Folder {
+pub(super) fn with_leaders(script: &str, role: Value) -> Folder {
     let role = with(json!({ "begins": "^leads", "ends": "^follows", "unique": true }), role);
     Folder::with_commands(
         json!([with(server("db", script), json!({ "count": 2, "roles": { "leader": role } }))]),
@@ -281,7 +281,7 @@ fn a_file_can_name_an_upgrade_and_planted_bugs() {
     let folder = Folder::with_commands(json!([with(server("db", "echo $NEWS"), fields)]), &[]);
     assert_has(&folder.run("audit --programs p.json --seeds 2", 0).stdout, "breaks");
     folder.edit("p.json", |file| file["servers"][0]["never_prints"] = json!(["upgraded"]));
-    folder.run_with(1, calm(), 0);
+    folder.run_with(1, calm(), 3);
     folder.run_with(
         1,
         json!({ "faults": [{ "at": "1s", "for": "1s", "crash": { "target": "db" } }] }),
@@ -315,7 +315,7 @@ fn a_listed_command_that_hangs_or_waits_is_no_pass() {
         json!([server("db", "")]),
         &[("hang", "sleep 999"), ("parallel_driver_a", "sleep 4"), ("serial_driver_b", "exit 1")],
     );
-    assert_has(&folder.run_with(2, listed(&[("1s", "hang")]), 3), "`hang` never ran to its end");
+    assert_has(&folder.run_with(2, listed(&[("1s", "hang")]), 1), "does not end within 5s");
     let drivers = listed(&[("1s", "parallel_driver_a"), ("2s", "serial_driver_b")]);
     assert_has(&folder.run_with(2, drivers, 1), "command: serial_driver_b");
 }
@@ -330,7 +330,7 @@ fn a_preparation_changes_first_files_and_an_upgrade_replaces_them() {
         "never_prints": ["upgraded"],
     });
     let folder = Folder::with_commands(json!([with(server("db", script), fields)]), &[]);
-    assert_has(&folder.run_with(1, calm(), 0), "no node has run its upgrade");
+    assert_has(&folder.run_with(1, calm(), 3), "no node has run its upgrade");
     let crash = json!({ "at": "100ms", "for": "100ms", "crash": { "target": "db-0" } });
     assert_has(&folder.run_with(1, json!({ "faults": [crash] }), 1), "it is `upgraded`");
 }

@@ -4,6 +4,7 @@
 mod commands;
 mod replicas;
 mod root_folders;
+mod verdicts;
 
 use crate::fixtures::in_one_row;
 use serde_json::{Value, json};

@@ -1,7 +1,7 @@
 //! Nodes with a root folder, which these tests make from the shell and the tools of this computer.
 
 use super::*;
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
 use std::process::Command;
 
@@ -191,4 +191,26 @@ fn programs_see_the_fixed_processor_unless_they_ask_for_the_real_one() {
         assert_eq!(seen.starts_with("Simulated x86-64-v3"), can_be_fixed && !is_real, "{seen}");
         assert_has(&read("db-0/log.txt"), &seen[seen.rfind('(').unwrap()..]);
     }
+}
+
+#[test]
+fn groups_the_set_uid_bit_and_var_run_are_those_of_the_image() {
+    let script = r#"test "$(id -G) $(/root-id -u) $PWD" = "71 50 0 /" -a -d /var/run/db"#;
+    let folder = Folder::with_root(script, json!({ "user": "db", "working_folder": "" }));
+    let root = folder.0.path().join("root");
+    folder.write("root/etc/group", "keys:x:50:other,db\nstrangers:x:51:dbs\n");
+    fs::create_dir_all(root.join("var/run/db")).unwrap();
+    fs::copy("/bin/id", root.join("root-id")).unwrap();
+    fs::set_permissions(root.join("root-id"), fs::Permissions::from_mode(0o4755)).unwrap();
+    folder.run("run s.json --programs p.json", 0);
+}
+
+#[test]
+fn a_campaign_begins_anew_if_its_root_folder_has_changed() {
+    let folder = Folder::with_root("cat /etc/db.conf", json!({}));
+    let fuzz = "fuzz s.json --programs p.json --seeds 1 --resume --reduction 0%";
+    folder.run(fuzz, 0);
+    assert_has(&folder.run(fuzz, 0).stderr, "resuming the campaign");
+    folder.write("root/etc/db.conf", "wrong\n");
+    assert_has(&folder.run(fuzz, 1).stderr, "a root folder has changed");
 }

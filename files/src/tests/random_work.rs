@@ -94,3 +94,38 @@ fn lose_power(computer: &mut Computer, promises: &mut Promises) -> bool {
     are_possible
         && promises.contents.iter().all(|(name, content)| computer.content(name) == *content)
 }
+
+#[test]
+fn a_kill_cuts_a_write_short_only_at_a_page() {
+    for seed in 0..200 {
+        let mut computer = Computer::new(Level::Linux, seed);
+        computer.open("a");
+        for value in 10..16 {
+            let offset = computer.below(5_000);
+            let length = 1 + index(computer.below(5_000));
+            match computer.below(5) {
+                0 | 1 => computer.write("a", offset, &vec![value; length]),
+                2 | 3 => computer.resize("a", offset),
+                _ => computer.sync("a"),
+            }
+        }
+        computer.settle();
+        computer.store.take_split_page();
+        let old = computer.content("a").unwrap();
+        let start = index(computer.below(5_000));
+        let end = start + 1 + index(computer.below(5_000));
+        computer.write("a", start as u64, &vec![99; end - start]);
+        // The kernel keeps a whole step that has a split page.
+        let count =
+            if computer.store.take_split_page() { usize::MAX } else { index(computer.below(4)) };
+        computer.crash_after_changes(count);
+        let mut allowed = vec![old.clone()];
+        for cut in (start + 1..=end).filter(|cut| *cut == end || cut.is_multiple_of(4_096)) {
+            let mut content = old.clone();
+            content.resize(old.len().max(cut), 0);
+            content[start..cut].fill(99);
+            allowed.push(content);
+        }
+        assert!(allowed.contains(&computer.content("a").unwrap()), "seed {seed}");
+    }
+}

@@ -121,7 +121,10 @@ pub(crate) enum Output {
 
 #[derive(Clone, Copy)]
 pub(crate) enum Stream {
+    /// The standard output of a server.
     Log,
+    /// The standard error of a server or a client.
+    Errors,
     /// The standard output of a client.
     Answers,
     OfJob(JobId),

@@ -282,10 +282,11 @@ pub(super) fn treatment(number: Sysno) -> Treatment {
         open => Partial(files::open::open),
         // `openat` has the limits of `open`.
         openat => Partial(files::open::openat),
+        // `openat2` has the limits of `open`, and ignores unknown bits of its flags. `exe` and `root` in `/proc` count as ordinary links.
+        openat2 => Partial(files::open::openat2),
         // There are no seals and no huge pages.
         memfd_create => Partial(files::open::memfd_create),
         flock => Simulated(files::locks::flock),
-        openat2 => Refused(ENOSYS),
         name_to_handle_at => Refused(EOPNOTSUPP),
 
         // ---- The content of files ----

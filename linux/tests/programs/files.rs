@@ -15,7 +15,7 @@ fn shell(script: &str) -> Program {
 
 #[test]
 fn names_behave_as_on_linux() {
-    for probe in ["files-open", "files-links", "files-rename", "files-folders"] {
+    for probe in ["files-open", "files-confined", "files-links", "files-rename", "files-folders"] {
         same_as_on_linux(probe);
     }
 }

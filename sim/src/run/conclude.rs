@@ -220,11 +220,14 @@ impl RunView<'_> {
         counts: &BTreeMap<String, u64>,
     ) -> Vec<Caveat> {
         let scenario = self.scenario;
+        let has_break = self.fault_states.iter().any(|state| state.fell_into_break);
+        let random_faults = if has_break {
+            Untested::Check { reason: super::stored_text::IN_BREAK }
+        } else {
+            Untested::RandomFaults
+        };
         let parts = [
-            (
-                Untested::RandomFaults,
-                scenario.chaos.is_some() && !report.has_random_effect(scenario),
-            ),
+            (random_faults, scenario.chaos.is_some() && !report.has_random_effect(scenario)),
             (Untested::PlantedBug, counts.get(DEVIATIONS) == Some(&0)),
         ];
         let can_pass =

@@ -142,6 +142,8 @@ const NO_RANDOM_FAULT: &str =
 const TESTED_TOO_LITTLE: &str = "too little was tested: ";
 /// The reason for a fault without an effect whose time never came.
 pub(super) const AFTER_THE_END: &str = "it was due after the end of the run";
+pub(super) const IN_BREAK: &str =
+    "a program had asked for a time without faults, through `$ANTITHESIS_STOP_FAULTS`";
 
 /// A part of a scenario that a run has not tested. It is stored as a [`Caveat`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

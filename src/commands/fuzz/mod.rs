@@ -149,7 +149,8 @@ impl<'s> CampaignPlan<'s> {
         let (mut earlier, schedule) = self.load_journal(io)?.unzip();
         let has_chaos = |index: &usize| self.scenarios[*index].scenario.chaos.is_some();
         let chaos_scenarios = Some((0..self.given_count).filter(has_chaos).collect());
-        let mut schedule = Schedule { chaos_scenarios, ..schedule.unwrap_or_default() };
+        let root_hash = self.args.root_hash.clone();
+        let mut schedule = Schedule { chaos_scenarios, root_hash, ..schedule.unwrap_or_default() };
         schedule.started_at.get_or_insert_with(SystemTime::now);
         let finding_paths = match &earlier {
             Some(earlier) => {

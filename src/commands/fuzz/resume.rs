@@ -21,7 +21,7 @@ impl CampaignPlan<'_> {
         if let Some((state, _)) = &stored {
             self.correct_guessed_part(state, io);
         }
-        let continued = stored.take_if(|(state, _)| self.continues(state));
+        let continued = stored.take_if(|(state, schedule)| self.continues(state, schedule));
         let mut next =
             "a new campaign starts; earlier findings are kept and tried first".to_owned();
         if let Some((state, _)) = &continued {
@@ -29,10 +29,10 @@ impl CampaignPlan<'_> {
             let runs = format_count(state.runs, "run");
             next = format!("the campaign continues from its last intact line, after {runs}");
             self.note(&format!("resuming the campaign in this folder, which has made {runs}"), io);
-        } else if let Some((state, _)) = &stored
+        } else if let Some((state, schedule)) = &stored
             && state.runs > 0
         {
-            self.note(&self.describe_replacement(state), io);
+            self.note(&self.describe_replacement(state, schedule), io);
         }
         if let Some(damage) = damage {
             let journal = args.out.join(JOURNAL_FILE);
@@ -59,22 +59,25 @@ impl CampaignPlan<'_> {
     }
 
     /// Returns true if this command continues the stored campaign.
-    fn continues(&self, stored: &CampaignResults) -> bool {
+    fn continues(&self, stored: &CampaignResults, schedule: &Schedule) -> bool {
         let keeps_seed = self.args.seed == Some(CampaignSeed::Auto) && stored.interrupted;
         let first_seed = if keeps_seed { stored.first } else { self.first_seed };
         self.args.resume
             && stored.campaign == self.identity(first_seed)
             && stored.shards == [self.shard]
+            && schedule.root_hash == self.args.root_hash
     }
 
     /// Says why a new campaign replaces the stored one.
-    fn describe_replacement(&self, stored: &CampaignResults) -> String {
+    fn describe_replacement(&self, stored: &CampaignResults, schedule: &Schedule) -> String {
         let reason = if !self.args.resume {
             "to continue a campaign, use --resume"
         } else if self.args.seed == Some(CampaignSeed::Auto) && !stored.interrupted {
             "that one is complete"
         } else if stored.of != self.program.version {
             "that one has another version"
+        } else if schedule.root_hash != self.args.root_hash {
+            "a root folder has changed"
         } else if stored.campaign != self.identity(stored.first) {
             "that one has other scenarios"
         } else if stored.shards != [self.shard] {

@@ -202,6 +202,10 @@ pub(in crate::kernel) fn utimensat(kernel: &mut Kernel, call: &mut Call) -> Outc
 fn set_times(kernel: &mut Kernel, node: Node, [accessed, modified]: Times) -> Outcome {
     let accessed = time(kernel, accessed)?;
     let modified = time(kernel, modified)?;
+    // Start scripts for Antithesis take this device for a file.
+    if device_of(node) == Some(Device::Assertions) {
+        return Ok(0);
+    }
     change(kernel, node, |attributes| {
         attributes.accessed = accessed.unwrap_or(attributes.accessed);
         attributes.modified = modified.unwrap_or(attributes.modified);

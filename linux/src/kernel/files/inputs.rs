@@ -3,13 +3,14 @@
 use super::real::{Origin, mode_of};
 use super::tree::Node;
 use crate::kernel::Kernel;
-use interregnum_core::{Fingerprint, FingerprintHasher};
+use interregnum_core::{Fingerprint, FingerprintHasher, StableHash};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 #[derive(Debug, Default)]
 pub(crate) struct Inputs {
@@ -25,22 +26,27 @@ pub(crate) struct UsedFile {
     pub(crate) path: String,
     pub(super) real_path: PathBuf,
     pub(super) origin: Origin,
+    pub(super) first_hash: OnceLock<Option<Fingerprint>>,
 }
 
 impl UsedFile {
-    /// Returns a hash of all that a program can learn of the file now, apart from the names in a folder.
+    /// Returns a hash of all that a program could learn of the file at the first call, apart from the names in a folder.
     pub(crate) fn hash(&self) -> Option<Fingerprint> {
-        let metadata = fs::symlink_metadata(&self.real_path).ok()?;
-        let mode = mode_of(&metadata, self.origin)?;
-        let content = if metadata.is_file() {
-            hash_of_file(&self.real_path).ok()
-        } else {
-            let target = fs::read_link(&self.real_path).ok();
-            target.map(|target| Fingerprint::of(target.as_os_str().as_bytes()))
-        };
-        let has_own_time = self.origin == Origin::System && metadata.is_file();
-        Some(Fingerprint::of(&(mode, content, has_own_time.then(|| metadata.mtime()))))
+        *self.first_hash.get_or_init(|| hash_of_entry(&self.real_path, self.origin))
     }
+}
+
+fn hash_of_entry(real_path: &Path, origin: Origin) -> Option<Fingerprint> {
+    let metadata = fs::symlink_metadata(real_path).ok()?;
+    let mode = mode_of(&metadata, origin)?;
+    let content = if metadata.is_file() {
+        hash_of_file(real_path).ok()
+    } else {
+        let target = fs::read_link(real_path).ok();
+        target.map(|target| Fingerprint::of(target.as_os_str().as_bytes()))
+    };
+    let has_own_time = origin == Origin::System && metadata.is_file();
+    Some(Fingerprint::of(&(mode, content, has_own_time.then(|| metadata.mtime()))))
 }
 
 pub(crate) fn hash_of_file(path: &Path) -> io::Result<Fingerprint> {
@@ -52,6 +58,20 @@ pub(crate) fn hash_of_file(path: &Path) -> io::Result<Fingerprint> {
         part.clear();
     }
     Ok(hasher.fingerprint())
+}
+
+/// Adds the names, modes, bytes and links below a root folder. What cannot be read counts as absent, because a node cannot
+/// read it either.
+pub(crate) fn hash_folder(folder: &Path, hasher: &mut FingerprintHasher) {
+    let entries = folder.read_dir().into_iter().flatten().flatten();
+    for real_path in BTreeSet::from_iter(entries.map(|entry| entry.path())) {
+        let name = real_path.file_name().unwrap_or_default();
+        (name.as_bytes(), hash_of_entry(&real_path, Origin::Root)).fold(hasher);
+        if real_path.is_dir() && !real_path.is_symlink() {
+            hash_folder(&real_path, hasher);
+        }
+    }
+    hasher.add_word(0);
 }
 
 impl Kernel {

@@ -130,8 +130,12 @@ impl Builder {
         }
         for (index, fixed) in FIXED_FILES.iter().enumerate() {
             let (folder, name) = self.place(fixed.path)?;
-            let is_of_image = FILES_OF_USERS.contains(&fixed.path)
-                && self.tree.find_beneath(folder, name).is_some();
+            let is_of_image = match self.tree.find_beneath(folder, name) {
+                Some(Node::Real(entry)) if fixed.path == "/var/run" => {
+                    self.tree.real.entry(entry).is_folder()
+                }
+                found => found.is_some() && FILES_OF_USERS.contains(&fixed.path),
+            };
             if !(self.tree.has_root && (is_of_image || fixed.is_constant_setting())) {
                 self.attach(folder, name, Node::Fixed(index));
             }

@@ -28,7 +28,7 @@ mod tree;
 pub(crate) use errors::Question;
 pub(crate) use fixed::{ASSERTIONS_PATH, HISTORY_PATH, OUTPUT_FOLDER};
 pub(super) use inotify::Inotify;
-pub(crate) use inputs::{Inputs, hash_of_file};
+pub(crate) use inputs::{Inputs, hash_folder, hash_of_file};
 pub(crate) use interregnum_files::{DiskChange, Record, Ticket};
 pub(crate) use layout::{HOME, Layout, within_home};
 pub(super) use open::{Executable, OpenFile};
@@ -66,7 +66,7 @@ pub(crate) struct Files {
     pub(super) write_back_at: Option<LocalTime>,
     /// The records of the present step.
     latest_writes: Vec<(DiskPlace, Record)>,
-    /// True if a crash must keep all of these, because some come from a shared mapping or from the recovery.
+    /// True if a crash must keep all of these, because some come from a shared mapping or from the recovery, or share a page.
     keeps_whole_step: bool,
     /// It tells programs whether the computer has started again.
     boot_id: u64,
@@ -163,6 +163,7 @@ impl Files {
 
     fn take_changes(&mut self) -> Vec<DiskChange> {
         let changes = self.store.take_changes();
+        self.keeps_whole_step |= self.store.take_split_page();
         for change in &changes {
             if let DiskChange::Write(first, records) = change {
                 let places = (0..).map(|count| first.offset(count));

@@ -37,6 +37,8 @@ pub(in crate::kernel) struct Executable {
     pub(in crate::kernel) path: String,
     /// A real file with its content, open only for reading.
     pub(in crate::kernel) file: std::fs::File,
+    /// True for a file of the root folder with the set-uid bit. Its owner is taken to be root.
+    pub(in crate::kernel) becomes_root: bool,
 }
 
 pub(in crate::kernel) fn open(kernel: &mut Kernel, call: &mut Call) -> Outcome {
@@ -52,6 +54,45 @@ pub(in crate::kernel) fn openat(kernel: &mut Kernel, call: &mut Call) -> Outcome
     let flags = call.int(2);
     let mode = call.int(3);
     open_path(kernel, call, &UserPath::at(call, dirfd, pathname)?, flags, mode)
+}
+
+pub(in crate::kernel) fn openat2(kernel: &mut Kernel, call: &mut Call) -> Outcome {
+    const MAX_BYTES: usize = 4096;
+    const CONFINEMENTS: u64 = RESOLVE_BENEATH | RESOLVE_IN_ROOT;
+    const ALL_LIMITS: u64 = CONFINEMENTS
+        | RESOLVE_NO_XDEV
+        | RESOLVE_NO_MAGICLINKS
+        | RESOLVE_NO_SYMLINKS
+        | RESOLVE_CACHED;
+    let dirfd = call.int(0);
+    let pathname = call.word(1);
+    let how = call.word(2);
+    let size = call.word(3);
+    if size < size_of::<open_how>() {
+        return Err(Errno::EINVAL.into());
+    }
+    if size > MAX_BYTES {
+        return Err(Errno::E2BIG.into());
+    }
+    // A later version of the struct is accepted if its further fields are zero.
+    if call.memory.read_bytes(how, size)?[size_of::<open_how>()..].iter().any(|byte| *byte != 0) {
+        return Err(Errno::E2BIG.into());
+    }
+    let [flags, mode, limits]: [u64; 3] = call.memory.read(how)?;
+    let flags = c_int::try_from(flags).map_err(|_| Errno::EINVAL)?;
+    let mode = c_int::try_from(mode).map_err(|_| Errno::EINVAL)?;
+    let creates = flags & O_CREAT != 0 || flags & O_TMPFILE == O_TMPFILE;
+    let allowed_mode = if creates { 0o7777 } else { 0 };
+    let has_needless_flags = flags & O_PATH != 0 && flags & !PATH_FLAGS != 0;
+    let has_wrong_limits = limits & !ALL_LIMITS != 0 || limits & CONFINEMENTS == CONFINEMENTS;
+    if mode & !allowed_mode != 0 || has_needless_flags || has_wrong_limits {
+        return Err(Errno::EINVAL.into());
+    }
+    if limits & RESOLVE_CACHED != 0 && (creates || flags & O_TRUNC != 0) {
+        return Err(Errno::EAGAIN.into());
+    }
+    let path = UserPath { limits, ..UserPath::at(call, dirfd, pathname)? };
+    open_path(kernel, call, &path, flags, mode)
 }
 
 pub(in crate::kernel) fn creat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
@@ -242,7 +283,7 @@ impl Kernel {
         path: &[u8],
     ) -> Outcome<Executable> {
         let flags = if folder == AT_FDCWD { 0 } else { AT_EMPTY_PATH };
-        let node = self.find(&UserPath { process, folder, text: path.to_vec() }, flags)?;
+        let node = self.find(&UserPath::new(process, folder, path.to_vec()), flags)?;
         self.require_access(node, X_OK)?;
         let file = match node {
             _ if self.type_of(node) != S_IFREG => return Err(Errno::EACCES.into()),
@@ -251,7 +292,9 @@ impl Kernel {
             Node::Real(id) => self.files.tree.real.entry(id).open()?,
             Node::Fixed(_) | Node::Process(..) => return Err(Errno::EACCES.into()),
         };
-        Ok(Executable { path: String::from_utf8_lossy(&self.path_of(node)).into_owned(), file })
+        let path = String::from_utf8_lossy(&self.path_of(node)).into_owned();
+        let becomes_root = matches!(node, Node::Real(_)) && self.mode_of(node) & S_ISUID != 0;
+        Ok(Executable { path, file, becomes_root })
     }
 
     pub(in crate::kernel) const fn has_root(&self) -> bool {
@@ -264,7 +307,7 @@ impl Kernel {
         process: Pid,
         path: &str,
     ) -> Outcome<Vec<u8>> {
-        let node = self.find(&UserPath { process, folder: AT_FDCWD, text: path.into() }, 0)?;
+        let node = self.find(&UserPath::new(process, AT_FDCWD, path.into()), 0)?;
         match node {
             _ if self.type_of(node) != S_IFREG => Err(Errno::EINVAL.into()),
             Node::Own(file) => self.files.read(file, 0, usize::MAX),
@@ -287,7 +330,7 @@ impl Kernel {
         process: Pid,
         path: &[u8],
     ) -> Outcome<u64> {
-        let path = UserPath { process, folder: AT_FDCWD, text: path.to_vec() };
+        let path = UserPath::new(process, AT_FDCWD, path.to_vec());
         let place = self.locate(&path, LastLink::Keep)?;
         if place.node.is_some() {
             return Err(Errno::EADDRINUSE.into());
@@ -301,7 +344,7 @@ impl Kernel {
         process: Pid,
         path: &[u8],
     ) -> Outcome<u64> {
-        let node = self.find(&UserPath { process, folder: AT_FDCWD, text: path.to_vec() }, 0)?;
+        let node = self.find(&UserPath::new(process, AT_FDCWD, path.to_vec()), 0)?;
         match node {
             Node::Own(file) if self.type_of(node) == S_IFSOCK => {
                 self.require_access(node, W_OK)?;

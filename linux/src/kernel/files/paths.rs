@@ -33,13 +33,42 @@ pub(super) struct UserPath {
     pub(super) process: Pid,
     pub(super) folder: c_int,
     pub(super) text: Vec<u8>,
+    /// The flags `RESOLVE_...` of `openat2`.
+    pub(super) limits: u64,
+}
+
+/// The state of the way along one path and its links.
+struct Walk {
+    process: Pid,
+    limits: u64,
+    /// The folder at which the path begins.
+    top: Node,
+    link_count: u32,
+}
+
+impl Walk {
+    const fn has(&self, limits: u64) -> bool {
+        self.limits & limits != 0
+    }
+
+    /// Returns the folder at which an absolute path begins.
+    fn root(&self) -> Outcome<Node> {
+        if self.has(RESOLVE_BENEATH) {
+            return Err(Errno::EXDEV.into());
+        }
+        Ok(if self.has(RESOLVE_IN_ROOT) { self.top } else { Node::ROOT })
+    }
 }
 
 impl UserPath {
+    pub(super) const fn new(process: Pid, folder: c_int, text: Vec<u8>) -> Self {
+        Self { process, folder, text, limits: 0 }
+    }
+
     /// Reads a path that is relative to the working folder.
     pub(super) fn of(call: &Call, address: usize) -> Outcome<Self> {
         let text = call.memory.read_text(address, MAX_PATH_BYTES)?;
-        Ok(Self { process: call.process, folder: AT_FDCWD, text })
+        Ok(Self::new(call.process, AT_FDCWD, text))
     }
 
     /// Reads a path that is relative to the descriptor `folder`.
@@ -92,11 +121,13 @@ impl Kernel {
     pub(super) fn locate(&mut self, path: &UserPath, last_link: LastLink) -> Outcome<Place> {
         let start = match path.text.first() {
             None => return Err(Errno::ENOENT.into()),
-            Some(b'/') => Node::ROOT,
+            Some(b'/') if path.limits & RESOLVE_IN_ROOT == 0 => Node::ROOT,
             Some(_) => self.start_of(path)?,
         };
         let real_name_count = self.files.tree.real.name_count;
-        let place = self.walk(path.process, start, &path.text, last_link, &mut 0);
+        let mut walk =
+            Walk { process: path.process, limits: path.limits, top: start, link_count: 0 };
+        let place = self.walk(&mut walk, start, &path.text, last_link);
         self.files.tree.real.require_no_denial()?;
         if self.files.tree.real.name_count > real_name_count {
             self.note_loading();
@@ -132,21 +163,30 @@ impl Kernel {
 
     fn walk(
         &mut self,
-        process: Pid,
+        walk: &mut Walk,
         start: Node,
         text: &[u8],
         last_link: LastLink,
-        link_count: &mut u32,
     ) -> Outcome<Place> {
-        let start = if text.starts_with(b"/") { Node::ROOT } else { start };
+        let start = if text.starts_with(b"/") { walk.root()? } else { start };
         let mut place =
             Place { folder: start, name: Vec::new(), node: Some(start), must_be_folder: false };
         let mut names = text.split(|byte| *byte == b'/').filter(|name| !name.is_empty()).peekable();
         while let Some(name) = names.next() {
             let folder = place.node.ok_or(Errno::ENOENT)?;
-            let node = self.step(folder, name)?;
+            let is_confined = walk.has(RESOLVE_BENEATH | RESOLVE_IN_ROOT);
+            let leaves_top = is_confined && name == b".." && folder == walk.top;
+            let mut node = self.step(folder, name)?;
+            if leaves_top {
+                node = Some(walk.root()?);
+            }
             place = Place { folder, name: name.to_vec(), node, must_be_folder: false };
             let Some(node) = node else { continue };
+            if walk.has(RESOLVE_NO_XDEV)
+                && self.file_system_of(node) != self.file_system_of(walk.top)
+            {
+                return Err(Errno::EXDEV.into());
+            }
             if let Node::Real(real) = node {
                 self.files.tree.real.entry_mut(real).is_used = true;
             }
@@ -157,13 +197,19 @@ impl Kernel {
                 _ => {}
             }
             if let Some(target) = self.jump_of(node)? {
-                place.node = Some(target);
-            } else if let Some(target) = self.link_target(process, node) {
-                *link_count += 1;
-                if *link_count > MAX_LINKS {
+                if walk.has(RESOLVE_NO_MAGICLINKS | RESOLVE_NO_SYMLINKS) {
                     return Err(Errno::ELOOP.into());
                 }
-                place = self.walk(process, folder, &target, treatment, link_count)?;
+                if is_confined || walk.has(RESOLVE_NO_XDEV) {
+                    return Err(Errno::EXDEV.into());
+                }
+                place.node = Some(target);
+            } else if let Some(target) = self.link_target(walk.process, node) {
+                walk.link_count += 1;
+                if walk.link_count > MAX_LINKS || walk.has(RESOLVE_NO_SYMLINKS) {
+                    return Err(Errno::ELOOP.into());
+                }
+                place = self.walk(walk, folder, &target, treatment)?;
             }
         }
         place.must_be_folder |= text.ends_with(b"/");

@@ -2,15 +2,19 @@
 
 use super::tree::Tree;
 use super::{Files, Inputs};
-use interregnum_files::{FileId, FirstFiles, Kind, Name};
+use interregnum_files::{FileId, FirstFiles, Kind, Name, SavedFile};
+use std::collections::BTreeMap;
+use std::fmt;
 
-/// Each start of a node copies them.
+/// That is the size of a disk.
 const MAX_MEBIBYTES: u64 = 1_024;
 
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(crate) struct PreparedFiles {
     /// Each folder comes before its content.
     entries: Vec<Entry>,
+    /// The files by their ids in the preparation.
+    files: BTreeMap<FileId, SavedFile>,
     /// The names of the root folder that are gone or have another file, each after the index of its folder.
     hidden: Vec<(Option<usize>, Name)>,
     pub(crate) inputs: Inputs,
@@ -18,14 +22,17 @@ pub(crate) struct PreparedFiles {
     pub(super) first_files: Vec<(String, Vec<u8>)>,
 }
 
-#[derive(Debug)]
 struct Entry {
     /// The index of its folder, or `None` for the root.
     folder: Option<usize>,
     name: Name,
-    kind: Kind,
-    mode: u32,
-    bytes: Vec<u8>,
+    file: FileId,
+}
+
+impl fmt::Debug for PreparedFiles {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} prepared files", self.files.len())
+    }
 }
 
 impl Files {
@@ -39,6 +46,7 @@ impl Files {
         self.empty_volatile_folders();
         let mut entries = Vec::new();
         let mut hidden = Vec::new();
+        let mut files = BTreeMap::new();
         let mut total_bytes = 0;
         let mut unvisited = vec![(None, FileId::ROOT)];
         while let Some((folder, id)) = unvisited.pop() {
@@ -53,27 +61,21 @@ impl Files {
                     continue;
                 }
                 let inode = self.store.inode(*file);
-                let kind = inode.attributes.kind.clone();
-                if kind == Kind::Folder {
+                if inode.attributes.kind == Kind::Folder {
                     unvisited.push((Some(entries.len()), *file));
                 }
-                total_bytes += inode.content.length();
+                if files.insert(*file, SavedFile::of(inode)).is_none() {
+                    total_bytes += inode.content.used_bytes();
+                }
                 if total_bytes > MAX_MEBIBYTES << 20 {
                     return Err(format!(
                         "has more than {MAX_MEBIBYTES} MiB of files after its preparation, which is the limit"
                     ));
                 }
-                let bytes = inode.content.read(0, usize::MAX);
-                entries.push(Entry {
-                    folder,
-                    name: name.clone(),
-                    kind,
-                    mode: inode.attributes.mode,
-                    bytes,
-                });
+                entries.push(Entry { folder, name: name.clone(), file: *file });
             }
         }
-        Ok(PreparedFiles { entries, hidden, inputs, first_files })
+        Ok(PreparedFiles { entries, files, hidden, inputs, first_files })
     }
 }
 
@@ -85,19 +87,25 @@ impl PreparedFiles {
     /// An error continues the name of the node.
     pub(super) fn add_to(&self, files: &mut FirstFiles, tree: &mut Tree) -> Result<(), String> {
         let mut ids = Vec::new();
-        for Entry { folder, name, kind, mode, bytes } in &self.entries {
+        let mut new_ids = BTreeMap::new();
+        for Entry { folder, name, file: old_id } in &self.entries {
             let folder = folder.map_or(FileId::ROOT, |index| ids[index]);
-            let Some(file) = files.add(folder, name, kind.clone(), *mode) else {
+            let attributes = &self.files[old_id].attributes;
+            let added = match new_ids.get(old_id) {
+                Some(file) => files.link(folder, name, *file),
+                None => files.add(folder, name, attributes.kind.clone(), attributes.mode),
+            };
+            let Some(file) = added else {
                 let name = String::from_utf8_lossy(name);
                 return Err(format!(
                     "has `{name}` as a first file, but its preparation leaves another type of file there"
                 ));
             };
-            files.set_mode(file, *mode);
-            if *kind == Kind::Regular {
-                files.fill(file, bytes);
-            }
+            new_ids.insert(*old_id, file);
             ids.push(file);
+        }
+        for (old_id, file) in new_ids {
+            self.files[&old_id].restore(files, file);
         }
         for (folder, name) in &self.hidden {
             let folder = folder.map_or(FileId::ROOT, |index| ids[index]);

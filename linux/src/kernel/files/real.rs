@@ -16,6 +16,7 @@ use std::io::{self, Read};
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 /// A program can ask for missing names without end. Those beyond this number in a folder are not remembered.
 const MAX_NAMES_FOR_MISSES: usize = 4_096;
@@ -185,7 +186,12 @@ impl RealFiles {
             }
             for real_path in real_paths {
                 let Some(path) = self.visible_path(&real_path.to_string_lossy()) else { continue };
-                files.push(UsedFile { path, real_path, origin: entry.origin });
+                files.push(UsedFile {
+                    path,
+                    real_path,
+                    origin: entry.origin,
+                    first_hash: OnceLock::new(),
+                });
             }
         }
         files
@@ -270,6 +276,9 @@ pub(super) fn mode_of(metadata: &Metadata, origin: Origin) -> Option<u32> {
     };
     if origin != Origin::Mount && metadata.mode() & libc::S_IROTH == 0 {
         permissions &= 0o700;
+    }
+    if origin == Origin::Root && kind == S_IFREG {
+        permissions |= metadata.mode() & libc::S_ISUID;
     }
     Some(kind | permissions)
 }

@@ -1,5 +1,6 @@
 //! The calls that describe a file or the file system.
 
+use super::HISTORY_PATH;
 use super::file_systems::{DISK, FileSystem};
 use super::fixed::{Device, FIXED_FILES, Source};
 use super::paths::{MAX_NAME_BYTES, UserPath};
@@ -170,6 +171,8 @@ impl Kernel {
             status.special = DISK.device;
         } else if let Some(target) = file.link_target() {
             status.size = target.len() as u64;
+        } else if file.path == HISTORY_PATH {
+            status.size = self.history.len() as u64;
         } else if file.path.starts_with("/etc/") {
             let text = file.text(self);
             status.size = text.len() as u64;
@@ -234,7 +237,7 @@ fn write_words(call: &Call, address: usize, words: &[u64]) -> Outcome {
 /// Reads a path. With `AT_EMPTY_PATH` among the flags, the path may be null.
 fn optional_path(call: &Call, dirfd: c_int, pathname: usize, flags: c_int) -> Outcome<UserPath> {
     if pathname == 0 && flags & AT_EMPTY_PATH != 0 {
-        return Ok(UserPath { process: call.process, folder: dirfd, text: Vec::new() });
+        return Ok(UserPath::new(call.process, dirfd, Vec::new()));
     }
     UserPath::at(call, dirfd, pathname)
 }

@@ -1,6 +1,8 @@
 //! The calls that wait until changes are durable.
 
 use super::errors::code_of;
+use super::fixed::Device;
+use super::transfers::device_of;
 use super::tree::Node;
 use crate::kernel::call::{Call, Channel, OnSignal, Outcome, Stop};
 use crate::kernel::io::ObjectId;
@@ -110,6 +112,8 @@ impl Kernel {
                 Ok(self.begin_syncs(Some(id), vec![(file, 0..MAX_FILE_BYTES)], kind, 0))
             }
             Some(Node::Real(_)) => Ok(SyncWait::over(0)),
+            // Programs for Antithesis take this device for a file.
+            Some(node) if device_of(node) == Some(Device::Assertions) => Ok(SyncWait::over(0)),
             _ => Err(Errno::EINVAL.into()),
         }
     }

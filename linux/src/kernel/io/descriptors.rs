@@ -156,25 +156,26 @@ impl Kernel {
         self.process(process).descriptors.end
     }
 
-    /// Gives the first process its standard streams. Unless it is a client, its input is empty, and its output and error are one.
+    /// Gives the first process its standard streams. Unless it is a client, its input is empty.
     pub(in crate::kernel) fn open_standard_descriptors(
         &mut self,
         process: Pid,
         job: Option<JobId>,
     ) {
         let [input, writer] = self.create_pipe(0);
-        let log = job.map_or(Stream::Log, Stream::OfJob);
-        let error = self.create_object(Object::Console(log), O_WRONLY);
-        let mut output = error;
+        let error = job.map_or(Stream::Errors, Stream::OfJob);
+        let mut output = job.map_or(Stream::Log, Stream::OfJob);
         if self.launch.is_client {
-            output = self.create_object(Object::Console(Stream::Answers), O_WRONLY);
+            output = Stream::Answers;
             self.objects.input = Some(input);
+        } else {
+            self.release_object(writer);
         }
+        let [error, output] =
+            [error, output].map(|it| self.create_object(Object::Console(it), O_WRONLY));
         for (number, object) in [(0, input), (1, output), (2, error)] {
             self.set_descriptor(process, number, Descriptor { object, closes_on_exec: false });
-        }
-        for id in [input, error, if self.launch.is_client { output } else { writer }] {
-            self.release_object(id);
+            self.release_object(object);
         }
     }
 

@@ -152,7 +152,9 @@ impl Kernel {
             thread_name(request.path.rsplit(|byte| *byte == b'/').next().unwrap_or_default());
         let binary = self.find_binary(id, &mut request)?;
         let loader = self.find_loader(id, &binary)?;
-        let owner = self.owner_of(id);
+        let mut credentials = self.process(id).credentials.clone();
+        credentials.on_execution(binary.becomes_root);
+        let owner = credentials.owner();
         let random_bytes = self.random_bytes(16);
         let image = Image {
             file: &binary.file,
@@ -174,7 +176,7 @@ impl Kernel {
         }
         let process = self.process_mut(id);
         process.real = Some(real);
-        process.credentials.on_execution();
+        process.credentials = credentials;
         process.stops = SharedStops::default();
         process.memory_owner = id;
         process.program = binary.path;

@@ -58,7 +58,10 @@ impl Credentials {
         Owner { user: self.users[1], group: self.groups[1] }
     }
 
-    pub(super) const fn on_execution(&mut self) {
+    pub(super) const fn on_execution(&mut self, becomes_root: bool) {
+        if becomes_root {
+            self.users[1] = Owner::ROOT.user;
+        }
         self.users[2] = self.users[1];
         self.groups[2] = self.groups[1];
         self.has_capabilities = self.owner().is_root();
@@ -143,11 +146,15 @@ impl Kernel {
             user: field(2).unwrap_or(user).parse().unwrap_or(0),
             group: field(3).and_then(|id| id.parse().ok()).unwrap_or(0),
         };
+        let mut further_groups = Vec::new();
         if let Some(group) = group {
             let entry = self.look_up(process, "/etc/group", group)?;
             owner.group = entry.get(2).map_or(group, String::as_str).parse().unwrap_or(0);
+        } else if let Some(name) = field(0) {
+            further_groups = self.groups_with_member(process, name);
         }
-        self.process_mut(process).credentials = Credentials::of(owner);
+        self.process_mut(process).credentials =
+            Credentials { further_groups, ..Credentials::of(owner) };
         for (start, value) in
             [("HOME=", field(5).unwrap_or("/")), ("USER=", field(0).unwrap_or(user))]
         {
@@ -156,6 +163,19 @@ impl Kernel {
             }
         }
         Ok(())
+    }
+
+    fn groups_with_member(&mut self, process: Pid, user: &str) -> Vec<u32> {
+        let bytes = self.read_whole_file(process, "/etc/group").unwrap_or_default();
+        let mut groups = Vec::new();
+        for line in String::from_utf8_lossy(&bytes).lines() {
+            if let [_, _, id, members] = Vec::from_iter(line.split(':'))[..]
+                && members.split(',').any(|member| member == user)
+            {
+                groups.extend(id.parse::<u32>());
+            }
+        }
+        groups
     }
 
     /// Returns the fields of the line with this name or id. As in a container, an id needs no line.

@@ -1,11 +1,9 @@
 //! The property that a command succeeds. It is exercised once for each time that the command has run.
 
-use super::coverage::note_own_check;
 use crate::node::life::facts::{Action, Fact};
 use crate::node::life::mixed::RunsPrograms;
 use interregnum_sim::check::{Check, Property, PropertyCounts, PropertyKind, Report, View};
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
-use interregnum_sim::scenario::CommandKind;
 
 pub(crate) struct CommandCheck {
     name: &'static str,
@@ -35,9 +33,6 @@ impl<M: RunsPrograms> Check<M> for CommandCheck {
             return;
         }
         self.counts.exercised(view.now());
-        if CommandKind::of(name) != CommandKind::First {
-            note_own_check();
-        }
         if let Some(description) = failure {
             let failure = self.counts.violation(description.clone());
             report.fail(failure.because(view.now(), process.node, "this command must succeed"));

@@ -1,22 +1,17 @@
 //! The checks that need only the printed lines: a role has one holder, and some lines never appear.
 
 use super::coverage::note_own_check;
-use crate::node::description::program::compile;
 use crate::node::life::facts::{Action, Fact};
 use crate::node::life::mixed::RunsPrograms;
+use crate::node::life::run::nodes::NodeRecord;
 use crate::node::life::run::read_node;
-use crate::node::logs::lines::{MAX_SHOWN_CHARS, escaped};
+use crate::node::logs::lines::{MAX_SHOWN_CHARS, escaped, matches};
 use interregnum_core::{NodeId, ProcessId, Span};
 use interregnum_sim::check::{Check, Property, PropertyCounts, PropertyKind, Report, View};
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_testkit::Cluster;
-use regex_lite::Regex;
 use std::collections::BTreeMap;
-use std::sync::LazyLock;
-
-/// Some loggers use colours without a terminal, and the author of a pattern does not see their codes.
-static COLOUR_CODE: LazyLock<Regex> = LazyLock::new(|| compile(r"\x1b\[[0-9;]*m"));
 
 pub(crate) static NEVER_PRINTS: Property = Property::invariant(
     "never prints",
@@ -39,13 +34,21 @@ pub(crate) fn has_holder<M: RunsPrograms>(healed: Cluster<'_, M>, role: &str) ->
 
 pub(crate) struct ForbiddenLines {
     counts: PropertyCounts,
-    /// The bytes that each node has printed after its last line break.
-    open_lines: BTreeMap<NodeId, Vec<u8>>,
+    /// The bytes that each node has printed after the last line break of its standard output and of its standard error.
+    open_lines: BTreeMap<NodeId, [Vec<u8>; 2]>,
 }
 
 impl ForbiddenLines {
     pub(crate) fn new() -> Self {
         Self { counts: PropertyCounts::new(&NEVER_PRINTS), open_lines: BTreeMap::new() }
+    }
+
+    fn judge_open_lines(&mut self, node: NodeId, now: TrueTime, report: &mut Report) {
+        for bytes in self.open_lines.remove(&node).unwrap_or_default() {
+            if !bytes.is_empty() {
+                self.judge(node, &String::from_utf8_lossy(&bytes), now, report);
+            }
+        }
     }
 
     fn judge(&mut self, node: NodeId, line: &str, now: TrueTime, report: &mut Report) {
@@ -56,8 +59,7 @@ impl ForbiddenLines {
         }
         self.counts.exercised(now);
         note_own_check();
-        let plain = COLOUR_CODE.replace_all(line, "");
-        if let Some(pattern) = patterns.iter().find(|it| it.is_match(line) || it.is_match(&plain)) {
+        if let Some(pattern) = patterns.iter().find(|it| matches(it, line)) {
             let text = escaped(line, MAX_SHOWN_CHARS);
             let what = format!("{node} prints a line with `{pattern}`; it is `{text}`");
             report.fail(self.counts.violation(what).because(now, node, "this line is forbidden"));
@@ -73,26 +75,23 @@ impl<M: RunsPrograms> Check<M> for ForbiddenLines {
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
         let Some(ProcessId { node, .. }) = event.process() else { return };
         let Event::Fact { fact, .. } = *event else {
-            if let Some(bytes) = self.open_lines.remove(&node) {
-                self.judge(node, &String::from_utf8_lossy(&bytes), view.now(), report);
-            }
-            return;
+            return self.judge_open_lines(node, view.now(), report);
         };
         match M::as_fact(fact) {
             Some(Fact(Action::Printed(line))) if !line.is_of_command => {
                 self.open_lines.remove(&node);
                 self.judge(node, line.text(), view.now(), report);
             }
-            Some(Fact(Action::Unfinished(bytes))) => {
-                self.open_lines.entry(node).or_default().extend(&bytes.0);
+            Some(Fact(Action::Unfinished { is_error, bytes })) => {
+                self.open_lines.entry(node).or_default()[usize::from(*is_error)].extend(&bytes.0);
             }
             _ => {}
         }
     }
 
     fn finish(&mut self, view: View<'_, M>, report: &mut Report) {
-        for (node, bytes) in std::mem::take(&mut self.open_lines) {
-            self.judge(node, &String::from_utf8_lossy(&bytes), view.now(), report);
+        for node in Vec::from_iter(self.open_lines.keys().copied()) {
+            self.judge_open_lines(node, view.now(), report);
         }
     }
 
@@ -142,6 +141,11 @@ impl UniqueRole {
         report.fail(failure.because(second.1, second.0, "it takes the role, too"));
     }
 
+    /// Returns true if two holders run. Unless the run has failed, one of them is still excused.
+    fn has_rivals(&self) -> bool {
+        self.holders.keys().filter(|node| !read_node(**node, NodeRecord::is_paused)).count() > 1
+    }
+
     fn judge_holders(&mut self, now: TrueTime, report: &mut Report) {
         let mut running = Vec::from_iter(self.holders.iter().map(|(node, since)| (*node, *since)));
         running.retain(|(node, _)| !read_node(*node, |it| it.is_held_up(Span::nanos(now.0))));
@@ -176,7 +180,10 @@ impl<M: RunsPrograms> Check<M> for UniqueRole {
                 let first = *self.terms.entry(term.clone()).or_insert((node, now));
                 self.holders.remove(&node);
                 if first.0 != node {
-                    let when = format!("with `{}`", escaped(term, MAX_SHOWN_CHARS));
+                    let mut when = format!("with `{}`", escaped(term, MAX_SHOWN_CHARS));
+                    if !term.contains(|it: char| it.is_ascii_digit()) {
+                        when += "; if that text is no term, begin its group in `begins` with `(?:`";
+                    }
                     self.fail([first, (node, now)], &when, report);
                 }
             }
@@ -207,7 +214,18 @@ impl<M: RunsPrograms> Check<M> for UniqueRole {
         }
     }
 
-    fn finish(&mut self, _: View<'_, M>, report: &mut Report) {
+    fn settled(&self) -> bool {
+        !self.has_rivals()
+    }
+
+    fn needs_overtime(&self, now: TrueTime) -> bool {
+        let is_excused =
+            |record: &NodeRecord| !record.is_paused() && record.is_held_up(Span::nanos(now.0));
+        self.has_rivals() && self.holders.keys().any(|node| read_node(*node, is_excused))
+    }
+
+    fn finish(&mut self, view: View<'_, M>, report: &mut Report) {
+        self.judge_holders(view.now(), report);
         if let Some(line) = &self.ambiguous_line {
             report.untested(format!(
                 "the line `{line}` matches both `begins` and `ends` of the role `{}`; make one of them more exact",

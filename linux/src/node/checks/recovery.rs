@@ -45,7 +45,7 @@ impl Excuse {
             Self::DamagedData => "a fault has damaged its synced data",
             Self::OrderlyExits => "it starts, and then exits with status 0",
             Self::AcceptsConnections => {
-                "it accepts connections, and may print the line of `ready_when_prints` only at its first start"
+                "it accepts connections, and may give its sign of readiness only at its first start"
             }
             Self::AbsentPeer => "it may need a node that stays broken",
         }

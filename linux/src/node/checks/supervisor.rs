@@ -57,7 +57,7 @@ impl Supervisor {
             | Action::Began
             | Action::Called(_) => {}
             Action::Printed(line) => logs::log_line(node, at, line),
-            Action::Unfinished(bytes) => logs::extend_unfinished_line(node, at, &bytes.0),
+            Action::Unfinished { bytes, .. } => logs::extend_unfinished_line(node, at, &bytes.0),
             Action::Notable(what) => log(what),
             Action::LostChild { what, is_allowed } => {
                 log(what);
@@ -151,6 +151,12 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
             recovery::judge(&server, report);
         }
         self.note_vacant_roles(report);
+        for (node, ending) in read_run(|run| run.recovery.fatal_endings().clone()) {
+            report.note(format!(
+                "{} {ending}; that is no failure only because it may be restarted",
+                host_of(node)
+            ));
+        }
         read_run(|run| {
             run.agenda.finish(report);
             run.report_unused_programs(report);

@@ -5,6 +5,8 @@ use super::program::{Program, ReadySign};
 use crate::kernel::files::OUTPUT_FOLDER;
 use interregnum_core::Span;
 use interregnum_sim::scenario::{CommandKind, nearest_name};
+use std::fs::File;
+use std::io::Read;
 use std::path::Path;
 
 /// The kind of the node that has only commands.
@@ -12,6 +14,8 @@ pub(crate) const COMMANDS_KIND: &str = "commands";
 /// Commands for Antithesis may find their helpers by this path.
 const TEMPLATES_FOLDER: &str = "/opt/antithesis/test/v1";
 const HELPER_PREFIX: &str = "helper_";
+/// Linux reads no more of the first line of a script.
+const MAX_FIRST_LINE_BYTES: u64 = 256;
 const DEFAULT_TIME_LIMIT: Span = Span::secs(60);
 const STOP_FAULTS_SCRIPT: &str = "#!/bin/sh\nseconds=${1:?needs a number of seconds}\n\
     echo \"{\\\"interregnum_stop_faults\\\": \\\"${seconds%s}s\\\"}\" >>/dev/assertions\n";
@@ -79,6 +83,9 @@ impl Program {
         for entry in real.read_dir().map_err(describe)? {
             let path = entry.map_err(describe)?.path();
             let Some(name) = path.file_name().and_then(|name| name.to_str()) else { continue };
+            if CommandKind::of(name) != CommandKind::Listed && !name.ends_with('~') {
+                check_start_of(&path)?;
+            }
             if path.is_file() && is_command(name, is_executable(&path))? {
                 names.push(&*name.to_owned().leak());
             }
@@ -94,13 +101,43 @@ impl Program {
         self.commands.folder = format!("{TEMPLATES_FOLDER}/{name}");
         self.commands.names = names;
         self.mounts.insert(self.commands.folder.clone(), real);
-        let script = format!("{OUTPUT_FOLDER}/stop_faults");
-        *self = self
-            .clone()
-            .raw_file(&script, STOP_FAULTS_SCRIPT)
-            .raw_env("ANTITHESIS_STOP_FAULTS", script);
+        *self = self.clone().with_stop_faults();
         Ok(())
     }
+
+    /// Adds the script that asks for a time without faults.
+    pub(crate) fn with_stop_faults(self) -> Self {
+        let script = format!("{OUTPUT_FOLDER}/stop_faults");
+        self.raw_file(&script, STOP_FAULTS_SCRIPT).raw_env("ANTITHESIS_STOP_FAULTS", script)
+    }
+}
+
+/// Fails for a command that a seed would choose, but that no node could start.
+fn check_start_of(path: &Path) -> Result<(), String> {
+    let shown = path.display();
+    if let Ok(target) = path.read_link()
+        && !path.exists()
+    {
+        return Err(format!(
+            "the command `{shown}` is a link to `{}`, which this computer lacks; write a script that runs that path",
+            target.display()
+        ));
+    }
+    let mut start = Vec::new();
+    let read =
+        File::open(path).and_then(|file| file.take(MAX_FIRST_LINE_BYTES).read_to_end(&mut start));
+    if read.is_err() || !is_executable(path) || start.starts_with(b"\x7fELF") {
+        return Ok(());
+    }
+    if !start.starts_with(b"#!") {
+        return Err(format!("the command `{shown}` needs a first line such as `#!/bin/sh`"));
+    }
+    if start.split(|byte| *byte == b'\n').next().is_some_and(|line| line.ends_with(b"\r")) {
+        return Err(format!(
+            "the command `{shown}` has the line endings of Windows (CRLF); convert them to LF"
+        ));
+    }
+    Ok(())
 }
 
 fn refuse_nested_commands(folder: &Path) -> Result<(), String> {

@@ -31,7 +31,7 @@ impl Program {
 
     /// Sets the working folder in place of `/home/node`. Relative paths in later calls of [`Self::file`] begin there.
     pub fn working_folder(mut self, path: &str) -> Self {
-        self.container.working_folder = Some(path_in_node(Path::new(path)));
+        self.container.working_folder = Some(working_folder_in_node(path));
         self
     }
 
@@ -85,4 +85,9 @@ impl Container {
     pub(crate) fn processor(&self) -> Processor {
         if self.has_real_processor { Processor::Real } else { Processor::usual() }
     }
+}
+
+/// An image without a working folder has the empty path, and begins at its root.
+pub(crate) fn working_folder_in_node(path: &str) -> String {
+    if path.is_empty() { "/".to_owned() } else { path_in_node(Path::new(path)) }
 }

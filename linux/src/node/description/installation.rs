@@ -1,7 +1,7 @@
 //! The programs of a node once their binaries are found, and what each life begins with.
 
 use super::location::{Location, is_executable};
-use super::program::{FirstFile, Occasion, Program, ReadySign};
+use super::program::{FirstFile, Occasion, Program};
 use super::template::host_name;
 use crate::Hosts;
 use crate::kernel::files::{ASSERTIONS_PATH, HOME, Layout, OUTPUT_FOLDER, PreparedFiles};
@@ -14,6 +14,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
 const SYSTEM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+/// If this library exists, the SDKs of Antithesis pass their assertions to it, and write nothing to their file.
+const SDK_LIBRARY: &str = "usr/lib/libvoidstar.so";
 
 /// The configuration of a [`Process`](crate::Process).
 pub struct Config {
@@ -81,6 +83,7 @@ impl Installation {
             program.container.inherit(&first.program.container);
         }
         program.container.locate_root()?;
+        refuse_sdk_library(&program)?;
         let mut path = program.path_of(&program.name);
         let is_elsewhere = !program.files.contains_key(&path) && program.has_binary();
         if let Some(real) = mounted_path(&program, &path) {
@@ -142,6 +145,18 @@ impl Installation {
     }
 }
 
+fn refuse_sdk_library(program: &Program) -> Result<(), String> {
+    let library = program.container.root.as_deref().unwrap_or(Path::new("/")).join(SDK_LIBRARY);
+    let is_mounted = program.mounts.contains_key(&format!("/{SDK_LIBRARY}"));
+    if is_mounted || library.symlink_metadata().is_ok() {
+        return Err(format!(
+            "the node would see `/{SDK_LIBRARY}`, which takes the assertions of Antithesis's SDKs, so none could fail a \
+             run; remove that file, or move it to `/usr/local/lib` if a binary is linked to it"
+        ));
+    }
+    Ok(())
+}
+
 /// Returns the real file behind the path of a program, if that path is absolute and leads into one of its mounts.
 fn mounted_path(program: &Program, path: &str) -> Option<PathBuf> {
     for (seen, real) in program.mounts.iter().rev() {
@@ -171,11 +186,8 @@ impl Version {
             ("LANG", "C.UTF-8".to_owned()),
             ("TZ", "UTC".to_owned()),
             (OUTPUT_VARIABLE, ASSERTIONS_PATH.to_owned()),
+            ("ANTITHESIS_OUTPUT_DIR", OUTPUT_FOLDER.to_owned()),
         ]);
-        let awaits_setup = matches!(self.program.ready, Some(ReadySign::SetupComplete));
-        if awaits_setup || !self.program.commands.names.is_empty() {
-            variables.insert("ANTITHESIS_OUTPUT_DIR", OUTPUT_FOLDER.to_owned());
-        }
         if self.program.container.root.is_some() {
             // The fixed times make each compiled module stale. Python would replace it without a sync, which it does not in a
             // container, and a power failure could then break it.

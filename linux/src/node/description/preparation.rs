@@ -7,11 +7,13 @@ use super::installation::Version;
 use super::program::{Program, parse};
 use crate::kernel::files::{DiskChange, Files, Leftovers, PreparedFiles};
 use crate::kernel::{Ending, Kernel, Output};
+use crate::node::life::assertions::require_true;
 use crate::node::logs::last_lines::LastLines;
 use crate::node::logs::lines::{Line, OpenLine};
 use crate::{Computers, Hosts};
 use interregnum_core::{DiskImage, DiskOutcome, Life, LocalTime, Span, WallTime};
 use interregnum_sim::run::stored_text::Statement;
+use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
 use std::{panic, thread};
 
@@ -70,6 +72,10 @@ impl Version {
         match run_alone(&mut kernel, &mut last_lines) {
             Ok(()) => {
                 let inputs = kernel.inputs();
+                // A campaign may save its first failure hours later, when these files have changed.
+                for file in &inputs.files {
+                    file.hash();
+                }
                 kernel.files.take_prepared(layout.first_files, inputs)
             }
             Err(what) => {
@@ -84,6 +90,7 @@ impl Version {
 fn run_alone(kernel: &mut Kernel, last_lines: &mut LastLines) -> Result<(), String> {
     let node = kernel.net.hosts.own;
     let mut open_line = OpenLine::default();
+    let mut open_assertions = BTreeMap::<_, OpenLine>::new();
     let mut now = Span::ZERO;
     while now < TIME_LIMIT {
         kernel.run(&mut |_| None);
@@ -95,6 +102,11 @@ fn run_alone(kernel: &mut Kernel, last_lines: &mut LastLines) -> Result<(), Stri
                 Output::Printed(_, bytes) => {
                     for line in open_line.append(&bytes) {
                         last_lines.add(Line::new(node, Life(1), now, &line));
+                    }
+                }
+                Output::Asserted { thread, bytes } => {
+                    for line in open_assertions.entry(thread).or_default().append(&bytes) {
+                        require_true(&line)?;
                     }
                 }
                 Output::Ended(Ending::Exited(0)) => return Ok(()),

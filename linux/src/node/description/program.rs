@@ -4,6 +4,7 @@ use super::commands::Commands;
 use super::container::Container;
 use super::template::Template;
 use crate::kernel::files::HOME;
+use crate::node::logs::lines::{matching_text, without_colours};
 use interregnum_core::Span;
 use interregnum_files::Level;
 use regex_lite::Regex;
@@ -120,13 +121,15 @@ pub(crate) struct Role {
 
 impl Role {
     /// Returns the text of the first group of `begins` that takes part in its match.
-    pub(crate) fn term_in<'l>(&self, line: &'l str) -> Option<&'l str> {
-        let groups = self.begins.captures(line)?;
-        groups.iter().skip(1).flatten().next().map(|group| group.as_str())
+    pub(crate) fn term_in(&self, line: &str) -> Option<String> {
+        let text = matching_text(&self.begins, line)?;
+        let groups = self.begins.captures(&text)?;
+        groups.iter().skip(1).flatten().next().map(|group| group.as_str().to_owned())
     }
 
     /// Returns true for a line such as `follower -> leader`. It ends the role, although its author probably means the opposite.
     pub(crate) fn is_ambiguous(&self, line: &str) -> bool {
+        let line = &without_colours(line);
         let Some(beginning) = self.begins.find(line) else { return false };
         self.ends.find_iter(line).last().is_some_and(|end| end.end() <= beginning.start())
     }

@@ -121,6 +121,22 @@ impl Assertions {
     }
 }
 
+/// Fails if a line that a preparation has written holds a false assertion. The error continues the name of the program.
+pub(crate) fn require_true(line: &[u8]) -> Result<(), String> {
+    let Some(assertion) = parse(&String::from_utf8_lossy(line))?.antithesis_assert else {
+        return Ok(());
+    };
+    let is_violated = match assertion.assert_type {
+        AssertType::Always => !is_truthy(&assertion.condition),
+        AssertType::Reachability => !assertion.must_hit,
+        AssertType::Sometimes => false,
+    };
+    if assertion.hit && is_violated {
+        return Err(format!("violates `{}`", escaped(&assertion.message, MAX_MESSAGE_CHARS)));
+    }
+    Ok(())
+}
+
 /// A line that cannot be read is an error, because it may hold a false assertion.
 fn parse(line: &str) -> Result<SdkLine, String> {
     if line.trim().is_empty() {

@@ -21,6 +21,8 @@ use std::sync::Arc;
 pub(crate) const CLIENT_KIND: &str = "client";
 /// A client that needs longer for one request is restarted. Many libraries wait without end on a connection that has died.
 pub(super) const MAX_BUSY_TIME: Span = Span::secs(10);
+/// The most output of a client for one request.
+const MAX_ANSWER_MEBIBYTES: usize = 32;
 const INIT_ID: u64 = 1;
 
 #[derive(Default)]
@@ -29,6 +31,8 @@ pub(super) struct Client {
     /// The true time at which that work has begun.
     since: Span,
     open_line: OpenLine,
+    /// The bytes that the program has printed since its last answer.
+    printed_bytes: usize,
     server_names: BTreeMap<NodeId, String>,
 }
 
@@ -119,6 +123,12 @@ impl Client {
 
     /// Takes bytes of the standard output, and returns the answer that they complete. An error continues the name of the node.
     pub(super) fn read(&mut self, bytes: &[u8]) -> Result<Option<Answer>, String> {
+        self.printed_bytes += bytes.len();
+        if self.printed_bytes > MAX_ANSWER_MEBIBYTES << 20 {
+            return Err(format!(
+                "prints more than {MAX_ANSWER_MEBIBYTES} MiB on its standard output without an answer"
+            ));
+        }
         let mut completed = None;
         for line in self.open_line.append(bytes) {
             if line.trim_ascii().is_empty() || line.starts_with(SDK_GREETING) {
@@ -153,6 +163,7 @@ impl Client {
                 }
             }
             self.work = Work::Idle;
+            self.printed_bytes = 0;
         }
         Ok(completed)
     }

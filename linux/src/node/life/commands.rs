@@ -6,10 +6,12 @@ use super::run::start_order::Departure;
 use super::run::with_run;
 use crate::kernel::files::HISTORY_PATH;
 use crate::kernel::{Ending, JobId};
+use crate::node::checks::coverage::note_own_check;
 use crate::node::logs::last_lines::LastLines;
 use crate::node::logs::lines::{Line, OpenLine};
 use interregnum_core::Context;
 use interregnum_sim::run::stored_text::Statement;
+use interregnum_sim::scenario::CommandKind;
 use std::collections::BTreeMap;
 
 const HISTORY_VARIABLE: &str = "INTERREGNUM_HISTORY";
@@ -39,8 +41,10 @@ impl Process {
         });
         let limit = self.version.program.commands.time_limit;
         if with_run(|run| run.agenda.start_of_limit()).is_some_and(|start| now >= start + limit) {
-            for job in Vec::from_iter(self.runner.running.keys().copied()) {
-                let is_failure = with_run(|run| run.agenda.is_without_faults());
+            let running =
+                Vec::from_iter(self.runner.running.iter().map(|(job, it)| (*job, it.name)));
+            for (job, name) in running {
+                let is_failure = with_run(|run| run.agenda.must_end((node, name)));
                 let what =
                     format!("does not end within {limit}; if it needs longer, raise `ends_within`");
                 self.end_command(job, Some(&what), is_failure, cx);
@@ -68,6 +72,10 @@ impl Process {
         let running =
             Running { name, open_line: OpenLine::default(), last_lines: LastLines::default() };
         self.runner.running.insert(job, running);
+        // If the command does not end, the agenda says so.
+        if CommandKind::of(name) != CommandKind::First {
+            note_own_check();
+        }
         with_run(|run| run.agenda.on_begin((self.node(), name)));
         report(Action::Notable(format!("starts the command `{name}`")), cx);
         Ok(())

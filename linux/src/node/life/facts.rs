@@ -20,7 +20,10 @@ pub struct Fact(pub(crate) Action);
 pub(crate) enum Action {
     Printed(Line),
     /// Further bytes of a line that has no end yet. The log gets them if a crash or the end of the run comes first.
-    Unfinished(Bytes),
+    Unfinished {
+        is_error: bool,
+        bytes: Bytes,
+    },
     /// The previous line has begun or ended a role.
     ChangedRole {
         name: &'static str,
@@ -65,7 +68,7 @@ impl Action {
             }
             Self::Violated { name, .. } => Some(Activity::Undergoes(format!("violates `{name}`"))),
             &Self::ChangedRole { name, has_role } => Some(Activity::ChangesRole { name, has_role }),
-            Self::Unfinished(_)
+            Self::Unfinished { .. }
             | Self::TookTerm { .. }
             | Self::EndedCommand { .. }
             | Self::Began
@@ -108,7 +111,7 @@ impl Debug for Fact {
                 write!(f, "program prints `{}`", escaped(line.text(), MAX_SHOWN_CHARS))
             }
             Action::Violated { name, .. } => write!(f, "program violates `{name}`"),
-            Action::Unfinished(_)
+            Action::Unfinished { .. }
             | Action::ChangedRole { .. }
             | Action::TookTerm { .. }
             | Action::EndedCommand { .. }

@@ -34,7 +34,9 @@ pub struct Process {
     pub(super) host: String,
     pub(super) started_at: Span,
     pub(super) lines: Vec<Line>,
-    pub(super) open_line: OpenLine,
+    /// Those of the standard output and of the standard error.
+    pub(super) open_lines: [OpenLine; 2],
+    pub(super) is_reporting_race: bool,
     /// `None` for a server.
     pub(super) client: Option<Client>,
     pub(super) runner: Runner,
@@ -135,7 +137,8 @@ impl Machine for Process {
             host,
             started_at: preview.elapsed,
             lines: Vec::new(),
-            open_line: OpenLine::default(),
+            open_lines: Default::default(),
+            is_reporting_race: false,
             client: None,
             runner: Runner::default(),
             assertions: Assertions::default(),

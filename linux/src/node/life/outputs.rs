@@ -11,12 +11,16 @@ use crate::kernel::{Output, Stream, signal_name};
 use crate::node::description::program::ReadySign;
 use crate::node::logs::add_to_list;
 use crate::node::logs::evidence::CALLS;
-use crate::node::logs::lines::{Line, MAX_SHOWN_CHARS, escaped};
+use crate::node::logs::lines::{
+    Line, MAX_SHOWN_CHARS, OpenLine, escaped, matches, without_colours,
+};
 use interregnum_core::{Context, DiskError, ProcessId};
 
 /// The starts of the lines with which sanitizers end a report. They fail a run even if the program goes on or may exit.
 const SANITIZER_SUMMARIES: [&str; 3] =
     ["SUMMARY: AddressSanitizer: ", "SUMMARY: ThreadSanitizer: ", "SUMMARY: MemorySanitizer: "];
+/// Go prints no summary.
+const RACE_REPORT_OF_GO: [&str; 2] = ["WARNING: DATA RACE", "=================="];
 
 impl Process {
     pub(super) fn pass_on(&mut self, output: Output, cx: &mut Context<'_, Self>) {
@@ -38,14 +42,15 @@ impl Process {
             }
             Output::Disk(DiskChange::Erase(volume, slots)) => cx.erase(volume, slots),
             Output::Disk(DiskChange::Sync(volume, ticket)) => cx.sync(volume, FileTicket(ticket)),
+            // A client limits each of its answers. Their sum may grow with the length of the run.
+            Output::Printed(Stream::Answers, bytes) => self.on_answer(&bytes, cx),
             Output::Printed(stream, bytes) => {
                 if let Err(what) = with_node(self.node(), |it| it.count_output(&bytes)) {
                     refuse(self.node(), self.kernel.elapsed, &what);
                 }
                 match stream {
-                    Stream::Log => self.on_log(&bytes, cx),
-                    Stream::Answers => self.on_answer(&bytes, cx),
                     Stream::OfJob(job) => self.on_output_of_command(job, &bytes, cx),
+                    _ => self.on_log(matches!(stream, Stream::Errors), &bytes, cx),
                 }
             }
             Output::JobEnded(job, ending) => self.on_end_of_command(job, ending, cx),
@@ -90,22 +95,27 @@ impl Process {
         }
     }
 
-    fn on_log(&mut self, bytes: &[u8], cx: &mut Context<'_, Self>) {
-        for line in self.open_line.append(bytes) {
+    fn on_log(&mut self, is_error: bool, bytes: &[u8], cx: &mut Context<'_, Self>) {
+        for line in self.open_lines[usize::from(is_error)].append(bytes) {
             self.on_line(Line::new(self.node(), cx.life(), self.kernel.elapsed, &line), cx);
         }
-        let rest = bytes.rsplit(|byte| *byte == b'\n').next().unwrap_or_default();
-        if !rest.is_empty() {
-            cx.fact(Fact(Action::Unfinished(Bytes(rest.to_vec()))));
+        let mut unfinished = vec![(is_error, bytes)];
+        if bytes.contains(&b'\n') {
+            // After a whole line, the observers have forgotten both unfinished ones.
+            unfinished =
+                vec![(false, self.open_lines[0].bytes()), (true, self.open_lines[1].bytes())];
+        }
+        for (is_error, bytes) in unfinished {
+            if !bytes.is_empty() {
+                cx.fact(Fact(Action::Unfinished { is_error, bytes: Bytes(bytes.to_vec()) }));
+            }
         }
     }
 
     pub(super) fn close_line(&mut self, cx: &mut Context<'_, Self>) {
-        if let Some(line) = self.open_line.close() {
-            self.on_line(
-                Line::new(self.node(), cx.life(), self.kernel.elapsed, &line).cut_short(),
-                cx,
-            );
+        for line in self.open_lines.each_mut().map(OpenLine::close).into_iter().flatten() {
+            let line = Line::new(self.node(), cx.life(), self.kernel.elapsed, &line);
+            self.on_line(line.cut_short(), cx);
         }
     }
 
@@ -114,8 +124,8 @@ impl Process {
         let mut role_changes = Vec::new();
         for role in &program.roles {
             let had_role = self.roles.contains(role.name);
-            let has_role =
-                (had_role || role.begins.is_match(line.text())) && !role.ends.is_match(line.text());
+            let has_role = (had_role || matches(&role.begins, line.text()))
+                && !matches(&role.ends, line.text());
             if has_role {
                 self.roles.insert(role.name);
             } else {
@@ -126,18 +136,16 @@ impl Process {
             }
             // A node may take a new term without a line that ends its old one.
             if has_role && let Some(term) = role.term_in(line.text()) {
-                role_changes.push(Action::TookTerm { role: role.name, term: term.to_owned() });
+                role_changes.push(Action::TookTerm { role: role.name, term });
             }
         }
         if let Some(ReadySign::Line(pattern)) = &program.ready
             && !self.is_ready
-            && pattern.is_match(line.text())
+            && matches(pattern, line.text())
         {
             self.become_ready();
         }
-        let is_summary = SANITIZER_SUMMARIES.iter().any(|start| line.text().starts_with(start));
-        let finding =
-            is_summary.then(|| escaped(&line.text().replacen("SUMMARY: ", "", 1), MAX_SHOWN_CHARS));
+        let finding = self.finding_in(&without_colours(line.text()));
         self.report_line(line, cx);
         for change in role_changes {
             report(change, cx);
@@ -146,6 +154,16 @@ impl Process {
             self.phase = Phase::Over;
             report(Action::Failed(format!("gets a report from {finding}")), cx);
         }
+    }
+
+    /// Returns the source and the subject of a sanitizer's report that ends with this line.
+    fn finding_in(&mut self, line: &str) -> Option<String> {
+        if SANITIZER_SUMMARIES.iter().any(|start| line.starts_with(start)) {
+            return Some(escaped(&line.replacen("SUMMARY: ", "", 1), MAX_SHOWN_CHARS));
+        }
+        let [first_line, last_line] = RACE_REPORT_OF_GO;
+        self.is_reporting_race |= line == first_line;
+        (self.is_reporting_race && line == last_line).then(|| "the race detector of Go".to_owned())
     }
 
     pub(super) fn report_line(&mut self, line: Line, cx: &mut Context<'_, Self>) {

@@ -5,6 +5,7 @@ use super::mixed::RunsPrograms;
 use super::run::{Run, with_run};
 use crate::kernel::files::{Files, Layout, Leftovers};
 use crate::node::checks::supervisor::Supervisor;
+use crate::node::logs::lines::without_colours;
 use crate::node::logs::{self, host_of, log, with_evidence};
 use crate::tracer::Usage;
 use crate::{Computers, Message, PrintedRun};
@@ -18,6 +19,7 @@ use interregnum_sim::cluster::{
 use interregnum_sim::internal::NodeAtCalm;
 use interregnum_sim::scenario::{SeamTrigger, SocketFault};
 use interregnum_testkit::{Frontend, ProgramSupport, Simulation};
+use std::borrow::Cow;
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::{io, panic, thread};
@@ -111,7 +113,13 @@ impl<M: RunsPrograms> RealPrograms<M> for Support {
 
     fn seams_of_facts(&self) -> fn(&M::Fact) -> Option<String> {
         |fact| match &M::as_fact(fact)?.0 {
-            Action::Printed(line) => Some(SeamTrigger::print_of(line.text())),
+            Action::Printed(line) => {
+                Some(SeamTrigger::print_of(&match without_colours(line.text()) {
+                    Cow::Borrowed(text) => text.to_owned(),
+                    // A fault may wait for a part of either form.
+                    Cow::Owned(plain) => format!("{plain}\n{}", line.text()),
+                }))
+            }
             Action::ChangedRole { name, has_role: true } => Some(SeamTrigger::role_begins(name)),
             Action::ChangedRole { name, has_role: false } => Some(SeamTrigger::role_ends(name)),
             _ => None,

@@ -1,7 +1,9 @@
 //! The lines that programs print.
 
 use interregnum_core::{FingerprintHasher, Life, NodeId, Span, StableHash};
-use std::sync::Arc;
+use regex_lite::Regex;
+use std::borrow::Cow;
+use std::sync::{Arc, LazyLock};
 
 /// The most characters of a line in traces and messages. Logs and properties get all of it.
 pub(crate) const MAX_SHOWN_CHARS: usize = 500;
@@ -55,6 +57,28 @@ impl StableHash for Line {
     fn fold(&self, into: &mut FingerprintHasher) {
         into.add_bytes(self.text.as_bytes());
     }
+}
+
+/// Returns the text without the codes that set colours or move the cursor. Some loggers use them without a terminal, and the
+/// author of a pattern does not see them.
+pub(crate) fn without_colours(text: &str) -> Cow<'_, str> {
+    static CODE: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r"\x1b(?:\[[0-?]*[ -/]*[@-~]|\(B)").expect("a valid pattern"));
+    if text.contains('\x1b') { CODE.replace_all(text, "") } else { Cow::Borrowed(text) }
+}
+
+/// Returns the form of a line in which a pattern is found. All patterns see the plain text first. One that names the codes of
+/// colours is then found in the printed text.
+pub(crate) fn matching_text<'t>(pattern: &Regex, text: &'t str) -> Option<Cow<'t, str>> {
+    let plain = without_colours(text);
+    if pattern.is_match(&plain) {
+        return Some(plain);
+    }
+    (plain != text && pattern.is_match(text)).then_some(Cow::Borrowed(text))
+}
+
+pub(crate) fn matches(pattern: &Regex, text: &str) -> bool {
+    matching_text(pattern, text).is_some()
 }
 
 /// Collects printed bytes until their line is whole.

@@ -14,14 +14,16 @@ mod preferred_servers;
 mod programs;
 mod servers;
 
+use crate::kernel::files::hash_folder;
 use definition::system_of;
 use file::ProgramsFile;
 use interregnum_core::Fingerprint;
+use interregnum_core::FingerprintHasher;
 use interregnum_sim::registry::{AnySystem, register};
 use interregnum_sim::scenario::{LocatedMistake, ScenarioReader};
 use kinds::InstalledKind;
 use programs::ProgramReader;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 /// The servers and the client that a file describes. The default has no programs, so its system can only be described.
@@ -84,6 +86,23 @@ impl Programs {
     #[must_use]
     pub fn hashes(&self) -> &[(String, Fingerprint)] {
         &self.hashes
+    }
+
+    /// Returns a hash of the content of all root folders, if there are any. It reads each of their files.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn hash_root_folders(&self) -> Option<Fingerprint> {
+        let mut roots = BTreeSet::new();
+        for kind in &self.kinds {
+            for version in kind.installation.versions() {
+                roots.extend(version.program.container.root.clone());
+            }
+        }
+        let mut hasher = FingerprintHasher::new();
+        for root in &roots {
+            hash_folder(root, &mut hasher);
+        }
+        (!roots.is_empty()).then(|| hasher.fingerprint())
     }
 
     /// Returns the workload that the file names for its client.

@@ -3,7 +3,7 @@
 use super::file::ProgramFields;
 use crate::Hosts;
 use crate::kernel::files::hash_of_file;
-use crate::node::description::container::Container;
+use crate::node::description::container::{Container, working_folder_in_node};
 use crate::node::description::installation::Installation;
 use crate::node::description::location::search;
 use crate::node::description::program::{FirstFile, Program, path_in_node};
@@ -49,7 +49,7 @@ impl ProgramReader<'_> {
         }
         // Python does not sync the modules that it compiles. A real installation has compiled them long ago, but a node would
         // compile those of `{here}` just before a power failure breaks them.
-        program = program.env("PYTHONDONTWRITEBYTECODE", "1");
+        program = program.env("PYTHONDONTWRITEBYTECODE", "1").with_stop_faults();
         for (name, value) in fields.env {
             let path = format!("{path}.env{}", path_step(name));
             if name.is_empty() || name.contains(['=', '\0']) {
@@ -88,7 +88,7 @@ impl ProgramReader<'_> {
         let mut container = Container {
             root: fields.root.map(|root| self.real_path(root)),
             user: fields.user.map(str::to_owned),
-            working_folder: fields.working_folder.map(|it| path_in_node(Path::new(it))),
+            working_folder: fields.working_folder.map(working_folder_in_node),
             has_real_processor: fields.real_processor,
         };
         if fields.working_folder.is_some_and(|folder| folder.contains(['{', '\0'])) {

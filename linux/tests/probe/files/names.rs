@@ -7,6 +7,7 @@ use std::fs;
 
 pub(super) const PROBES: &[crate::Probe] = &[
     ("files-open", open),
+    ("files-confined", confined),
     ("files-links", links),
     ("files-rename", rename),
     ("files-folders", folders),
@@ -44,6 +45,40 @@ fn open() {
     show!(SYS_faccessat2, handle, c"", X_OK, AT_EMPTY_PATH);
     show!(SYS_creat, c"file", 0o600);
     println!("{:o}, {} bytes", status_of(file).st_mode, status_of(file).st_size);
+}
+
+fn confined() {
+    show!(SYS_mkdir, c"top", 0o755);
+    file_with(c"top/file", b"text");
+    file_with(c"outside", b"text");
+    show!(SYS_symlink, c"/file", c"top/absolute");
+    show!(SYS_symlink, c"file", c"top/relative");
+    let top = opened(c"top", O_PATH);
+    let open = |path: &std::ffi::CStr, flags: c_int, mode: u64, limits: u64| {
+        let how = [flags as u64, mode, limits];
+        println!("{path:?} {limits}: {}", call!(SYS_openat2, top, path, &how, 24).min(0));
+    };
+    for limits in [0, RESOLVE_BENEATH, RESOLVE_IN_ROOT, RESOLVE_NO_SYMLINKS, RESOLVE_NO_MAGICLINKS]
+    {
+        for path in [
+            c"file",
+            c"/file",
+            c"../outside",
+            c"../file",
+            c"absolute",
+            c"relative",
+            c"/proc/self/fd/0",
+        ] {
+            open(path, O_PATH, 0, limits);
+        }
+    }
+    open(c"new", O_CREAT | O_WRONLY, 0o644, RESOLVE_BENEATH);
+    open(c"file", O_RDONLY, 0o644, 0);
+    open(c"file", O_PATH | O_RDWR, 0, 0);
+    open(c"file", O_RDONLY, 0, RESOLVE_BENEATH | RESOLVE_IN_ROOT);
+    open(c"file", O_RDONLY, 0, 1 << 20);
+    show!(SYS_openat2, top, c"file", &[0_u64; 3], 16);
+    show!(SYS_openat2, top, c"file", &[0_u64, 0, 0, 1], 32);
 }
 
 fn links() {

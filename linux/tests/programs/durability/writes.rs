@@ -172,3 +172,12 @@ fn only_linux_writes_old_changes_back() {
     assert_eq!(printed(&program, &late_loss), "f=a");
     assert_eq!(printed(&program.posix_files(), &late_loss), "f=");
 }
+
+/// After a truncation, the later sectors of a page lie elsewhere on the disk.
+#[test]
+fn a_crash_tears_no_page_of_a_truncated_file() {
+    let program = changing("truncate 2; sync; sleep 2000; pwrite 0 bbbb");
+    let mut fault = before_seam(crash(), "write");
+    fault.when.as_mut().unwrap().side = SeamSide::After;
+    assert_eq!(printed(&program, &[fault]), "f=bbbb");
+}

@@ -19,6 +19,7 @@ fn a_program_gets_its_arguments_its_files_and_a_fixed_environment() {
     let expected = [
         "/program/probe in /home/node",
         "3 processors",
+        "ANTITHESIS_OUTPUT_DIR=/var/antithesis",
         "ANTITHESIS_SDK_LOCAL_OUTPUT=/dev/assertions",
         "HOME=/home/node",
         "HOSTNAME=node-0",

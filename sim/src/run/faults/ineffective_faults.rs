@@ -3,7 +3,7 @@
 use super::FaultState;
 use crate::cluster::Miss;
 use crate::run::plan::PlannedFault;
-use crate::run::stored_text::AFTER_THE_END;
+use crate::run::stored_text::{AFTER_THE_END, IN_BREAK};
 use crate::scenario::{FaultFamily, FaultKind, NamedKind};
 
 const HAD_STOPPED: &str = "its target had already stopped";
@@ -41,6 +41,7 @@ pub(super) fn explain(
                 describe_by_kind(kind, miss, state)
             }
         },
+        _ if state.fell_into_break => IN_BREAK,
         _ if state.watches_no_process => {
             let field = if fault.reached_by.is_some() { "`reached_by`" } else { "its target" };
             return format!("{field} matched no process at {}, when the wait began", fault.at);

@@ -51,6 +51,8 @@ pub(super) struct FaultState {
     pub(super) has_no_target: bool,
     /// True if no process could reach the fault's seam, because none matched when it began to wait.
     pub(super) watches_no_process: bool,
+    /// True if the fault was due in a time without faults, for which a program had asked.
+    pub(super) fell_into_break: bool,
     /// True while the fault is in effect.
     pub(super) is_active: bool,
     /// The time at which the fault last began and found a target.
@@ -82,6 +84,7 @@ impl<S: System> Run<'_, S> {
         }
         let PlannedFault { fault, action, .. } = self.plan.faults[fault_index as usize].clone();
         if self.timeline.time() < self.fault_break_ends_at && !action.is_command() {
+            self.fault_states[fault_index as usize].fell_into_break = true;
             return;
         }
         match (action, &fault.when) {

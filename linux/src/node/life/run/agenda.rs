@@ -72,8 +72,8 @@ impl Agenda {
         self.succeeded.contains(name)
     }
 
-    pub(crate) const fn request_fault_break(&mut self, length: Span) {
-        self.fault_break = Some(length);
+    pub(crate) fn request_fault_break(&mut self, length: Span) {
+        self.fault_break = self.fault_break.max(Some(length));
     }
 
     pub(crate) const fn take_fault_break(&mut self) -> Option<Span> {
@@ -168,9 +168,10 @@ impl Agenda {
         (self.stage != Stage::Faults).then_some(self.moved_at)
     }
 
-    /// Returns true if no fault can have hit the commands that run now.
-    pub(crate) const fn is_without_faults(&self) -> bool {
-        matches!(self.stage, Stage::First | Stage::Last)
+    /// Returns true if a command must end within its limit. A driver may go on until it is killed, and a node that stays broken
+    /// owes nothing.
+    pub(crate) fn must_end(&self, task: Task) -> bool {
+        self.running.contains(&task) && !CommandKind::of(task.1).is_driver()
     }
 
     /// A driver does not overtake another one, or parallel drivers could keep a serial one waiting for ever.
@@ -244,6 +245,15 @@ impl Agenda {
                 "no driver has run, so the last commands have not either; list one in `faults`, or add `chaos`".to_owned(),
             );
         }
+        for (_, name) in self.tasks_of(CommandKind::Listed) {
+            if !self.begun.contains(name)
+                && let Some(prefix) = intended_prefix(name)
+            {
+                report.untested(format!(
+                    "the command `{name}` never ran; its name lacks a prefix such as `{prefix}`, or needs another first word if only scenarios start it"
+                ));
+            }
+        }
         for name in &self.unfinished {
             if self.succeeded.contains(name) {
                 report.note(format!("a start of `{name}` did not run to its end"));
@@ -255,7 +265,7 @@ impl Agenda {
             let has_successor = self.tasks_of(Eventually).next().is_some();
             if self.tasks_of(Finally).next().is_some() {
                 return report.untested(format!(
-                    "no `finally_` command ran, because `{driver}` did not end by itself"
+                    "no `finally_` command ran, because `{driver}` did not end by itself; an `eventually_` command runs in any case"
                 ));
             } else if has_successor || self.succeeded.contains(driver) {
                 report.note(format!("a start of `{driver}` did not end by itself"));
@@ -271,4 +281,11 @@ impl Agenda {
             }
         }
     }
+}
+
+/// Returns the prefix whose first word is that of a name such as `finally.sh` or `parallel_put`.
+fn intended_prefix(name: &str) -> Option<&'static str> {
+    let word = name.split(['_', '-', '.']).next()?;
+    let mut prefixes = CommandKind::PREFIXES.into_iter().map(|(prefix, _)| prefix);
+    prefixes.find(|prefix| prefix.split('_').next() == Some(word))
 }

@@ -224,7 +224,11 @@ impl NodeRecord {
         self.held_up_until = self.held_up_until.max(start + length) + length;
     }
 
+    pub(crate) const fn is_paused(&self) -> bool {
+        self.paused_since.is_some()
+    }
+
     pub(crate) fn is_held_up(&self, now: Span) -> bool {
-        self.paused_since.is_some() || now < self.held_up_until
+        self.is_paused() || now < self.held_up_until
     }
 }

@@ -34,6 +34,8 @@ pub(crate) struct Recovery {
     durable_places: BTreeSet<(NodeId, DiskPlace)>,
     awaited: BTreeMap<NodeId, Awaited>,
     latest_exits: BTreeMap<NodeId, Exit>,
+    /// The first fatal signal that has ended the program of each node.
+    fatal_endings: BTreeMap<NodeId, Ending>,
     exit_count: u64,
     /// The number of processes that a fault of an instruction or `abort` has ended.
     crash_count: u64,
@@ -106,6 +108,15 @@ impl Recovery {
     pub(crate) fn on_exit(&mut self, node: NodeId, exit: Exit) {
         self.latest_exits.insert(node, exit);
         self.exit_count += 1;
+        if let Ending::Killed(libc::SIGSEGV | libc::SIGBUS | libc::SIGFPE | libc::SIGILL) =
+            exit.ending
+        {
+            self.fatal_endings.entry(node).or_insert(exit.ending);
+        }
+    }
+
+    pub(crate) const fn fatal_endings(&self) -> &BTreeMap<NodeId, Ending> {
+        &self.fatal_endings
     }
 
     pub(crate) const fn add_crashes(&mut self, count: u64) {

@@ -1,0 +1,182 @@
+//! Wrong servers that could pass in silence, and correct ones that could be blamed.
+
+use super::commands::{calm, server, with, with_leaders};
+use super::*;
+
+/// Returns a line of a script that makes a false assertion.
+fn violate(message: &str) -> String {
+    let assertion = json!({
+        "hit": true, "must_hit": true, "assert_type": "always", "display_type": "Always",
+        "message": message, "id": message, "condition": false,
+    });
+    format!(
+        "echo '{}' >>$ANTITHESIS_OUTPUT_DIR/sdk.jsonl",
+        json!({ "antithesis_assert": assertion })
+    )
+}
+
+fn one_server(script: &str, fields: Value) -> Folder {
+    let db = with(server("db", script), json!({ "never_prints": ["^panic"] }));
+    Folder::with_commands(json!([with(db, fields)]), &[])
+}
+
+fn crash_at(time: &str) -> Value {
+    json!({ "faults": [{ "at": time, "for": "100ms", "crash": { "target": "db-0" } }] })
+}
+
+#[test]
+fn a_finding_has_a_plain_name_and_one_with_an_old_name_is_retried() {
+    let script =
+        format!("if [ -e started ]; then {}; fi; touch started", violate("GET /keys/../.."));
+    let folder = one_server(&script, json!({}));
+    folder.run_with(1, crash_at("100ms"), 1);
+    let fuzz = "fuzz s.json --programs p.json --seeds 1 --reduction 0% --out f";
+    folder.run(fuzz, 1);
+    let finding = folder.only_entry("f/findings");
+    let hash = finding.strip_prefix("f/findings/always-GET-keys-").unwrap();
+
+    let path = folder.0.path();
+    fs::create_dir(path.join("f/findings/always: GET ")).unwrap();
+    let old_id = format!("always: GET /keys-{hash}");
+    let file = format!("{finding}/finding.json");
+    let text = fs::read_to_string(path.join(&file)).unwrap();
+    folder.write(&file, text.replace(&format!("always-GET-keys-{hash}"), &old_id));
+    fs::rename(path.join(&finding), path.join("f/findings").join(old_id)).unwrap();
+    folder.run_with(1, calm(), 0);
+    folder.run(fuzz, 1);
+    assert_eq!(folder.only_entry("f/findings"), finding);
+}
+
+#[test]
+fn no_assertion_or_report_is_lost() {
+    let race = "echo 'WARNING: DATA RACE'; echo 'Write by main'; echo ==================";
+    let library = json!({ "mounts": { "/usr/lib/libvoidstar.so": "/bin/sh" } });
+    let preparation = json!({ "prepare": ["sh", "-c", violate("it is empty")] });
+    for (script, fields, code, part) in [
+        (race, json!({}), 1, "the race detector of Go"),
+        ("printf loading; echo panic >&2; echo", json!({}), 1, "it is `panic`"),
+        ("(sleep 0.1; printf loading; printf panic >&2) &", json!({}), 1, "it is `panic`"),
+        ("", library, 2, "libvoidstar.so"),
+        ("", preparation, 70, "preparation that violates `it is empty`"),
+    ] {
+        assert_has(&one_server(script, fields).run_with(1, calm(), code), part);
+    }
+}
+
+#[test]
+fn all_patterns_see_lines_without_colours() {
+    let script = r"printf '\033[1mleads\033[0m\n\033[1mfollows\033[0m\n'";
+    let required = json!({ "unique": false, "required_within": "2s" });
+    assert_has(&with_leaders(script, required).run_with(2, calm(), 1), "required: leader");
+    let coloured = one_server(
+        r"printf '\033[32mINFO\033[0m up\n'",
+        json!({ "ready_when_prints": "^INFO up" }),
+    );
+    coloured.run_with(1, calm(), 0);
+}
+
+#[test]
+fn a_leader_that_was_paused_must_step_down() {
+    let pause = json!({ "duration": "3s", "faults": [{ "at": "1s", "for": "2s", "pause": { "target": "db-0" } }] });
+    let rivals = "(sleep $((2 * {index})); echo leads; while sleep 1; do :; done) &";
+    assert_has(&with_leaders(rivals, json!({})).run_with(2, pause.clone(), 1), "`leader` at once");
+    let yielding = format!("{rivals}\n(sleep 4; [ {{index}} = 1 ] || echo follows) &");
+    with_leaders(&yielding, json!({})).run_with(2, pause, 0);
+}
+
+#[test]
+fn a_term_without_digits_may_be_a_mistake() {
+    let script = "(sleep 0.{index}; echo leads; echo follows) &";
+    assert_has(
+        &with_leaders(script, json!({ "begins": "^(leads|rules)" })).run_with(2, calm(), 1),
+        "`(?:`",
+    );
+    with_leaders(script, json!({ "begins": "^(?:leads|rules)" })).run_with(2, calm(), 0);
+}
+
+#[test]
+fn a_fatal_signal_of_a_restarted_server_is_noted() {
+    let script = "[ -e crashed ] || { touch crashed; kill -SEGV $$; }";
+    let printed = one_server(script, json!({ "restarted": true })).run_with(1, calm(), 0);
+    assert_has(&printed, "no failure only because it may be restarted");
+}
+
+#[test]
+fn a_command_that_hangs_or_never_runs_is_no_pass() {
+    let db = json!([server("db", "")]);
+    let hanging = Folder::with_commands(
+        db.clone(),
+        &[("anytime_ask", "[ ! -e done ] || sleep 999; touch done")],
+    );
+    let start = |at| json!({ "at": at, "command": { "name": "anytime_ask" } });
+    let twice = json!({ "duration": "1s", "faults": [start("100ms"), start("500ms")] });
+    assert_has(&hanging.run_with(2, twice, 1), "does not end within 5s");
+
+    let folder = Folder::with_commands(db, &[("finally.sh", "false"), ("finally_check", "true")]);
+    assert_has(&folder.run_with(2, calm(), 3), "a prefix such as `finally_`");
+    for (text, part) in [("#!/bin/sh\r\ntrue\r\n", "CRLF"), ("true\n", "`#!/bin/sh`")] {
+        folder.write("c/finally_check", text);
+        assert_has(&folder.run_with(2, calm(), 2), part);
+    }
+    fs::remove_file(folder.0.path().join("c/finally_check")).unwrap();
+    std::os::unix::fs::symlink("/only/in/the/image", folder.0.path().join("c/finally_check"))
+        .unwrap();
+    assert_has(&folder.run_with(2, calm(), 2), "is a link to `/only/in/the/image`");
+}
+
+#[test]
+fn commands_find_ordinary_files_and_their_longest_break_counts() {
+    let script =
+        "cd $ANTITHESIS_OUTPUT_DIR; touch sdk.jsonl; sync sdk.jsonl; test -s $INTERREGNUM_HISTORY
+        $ANTITHESIS_STOP_FAULTS 8; $ANTITHESIS_STOP_FAULTS 1";
+    let folder = Folder::with_commands(
+        json!([server("db", "")]),
+        &[("first_a", script), ("finally_b", "true")],
+    );
+    assert_has(&folder.run_with(2, crash_at("3s"), 3), "had asked for a time without faults");
+}
+
+#[test]
+fn a_preparation_keeps_links_holes_and_times() {
+    let prepare = "echo 1 >a; ln a b; touch -d @1000 a; truncate -s 2G hole";
+    let script = r#"[ a -ef b -a "$(stat -c %h:%Y a) $(stat -c %s:%b hole)" = "2:1000 2147483648:0" ] || echo panic"#;
+    one_server(script, json!({ "prepare": ["sh", "-c", prepare] })).run_with(
+        1,
+        crash_at("100ms"),
+        0,
+    );
+}
+
+#[test]
+fn a_new_scenario_has_the_workload_of_the_programs_file() {
+    let folder = Folder::with_client(SOUND);
+    folder.edit("p.json", |file| file["workload"] = json!("set"));
+    folder.run("scenario new s.json --programs p.json", 0);
+    assert_has(&fs::read_to_string(folder.0.path().join("s.json")).unwrap(), r#""name": "set""#);
+}
+
+#[test]
+fn the_story_shows_the_role_of_a_quiet_server_at_once() {
+    let printed = with_leaders("(sleep 0.5; [ {index} = 0 ] || echo leads) &", json!({})).run_with(
+        2,
+        calm(),
+        0,
+    );
+    assert_has(&printed, "0.50s db-1 leads");
+}
+
+#[test]
+#[ignore = "needs several seconds"]
+fn the_final_reads_do_not_wait_for_the_node_of_the_commands() {
+    let folder = Folder::with_client(SOUND);
+    fs::create_dir(folder.0.path().join("c")).unwrap();
+    folder.write_command("first_nothing", "true");
+    folder.edit("p.json", |file| file["commands"] = json!({ "folder": "c" }));
+    folder.edit("power.json", |scenario| {
+        scenario["cluster"]["nodes"] = 3.into();
+        scenario["settings"]["recovery"] = "12s".into();
+    });
+    let printed = folder.run("run power.json --programs p.json --format json", 0);
+    let results: Value = serde_json::from_str(&printed.stdout).unwrap();
+    assert!(results["runs"][0]["virtual_ns"].as_u64().unwrap() < 10_000_000_000);
+}
