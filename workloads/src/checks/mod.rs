@@ -55,6 +55,7 @@ pub fn checks<M: Machine<Call = Request, Reply = Reply>>(
 }
 
 /// Like [`checks`], for clients with [`Clients::never_naming`](crate::Clients::never_naming).
+#[doc(hidden)]
 #[must_use]
 pub fn checks_never_naming<M: Machine<Call = Request, Reply = Reply>>(
     load: &Load,
