@@ -15,9 +15,9 @@ pub struct SavedFile {
     extended: Arc<BTreeMap<Name, Arc<[u8]>>>,
 }
 
-#[doc(hidden)]
 impl SavedFile {
     /// The result shares its bytes with the file.
+    #[doc(hidden)]
     pub fn of(inode: &Inode) -> Self {
         Self {
             attributes: inode.attributes.clone(),
@@ -27,6 +27,7 @@ impl SavedFile {
     }
 
     /// Makes a file of the same kind equal to this one. A folder should have its names by then, because they change its time.
+    #[doc(hidden)]
     pub fn restore(&self, files: &mut FirstFiles, file: FileId) {
         let inode = files.0.inode_mut(file);
         inode.attributes = self.attributes.clone();
