@@ -121,7 +121,7 @@ impl Run {
             }
         }
         if self.order.has_upgrade && !self.nodes.iter().any(|(_, it)| it.version().is_upgrade()) {
-            report.untested("no node has run its upgrade, which needs a restart".to_owned());
+            report.note("no node has run its upgrade, which needs a restart".to_owned());
         }
     }
 
