@@ -3,8 +3,8 @@
 use interregnum_sim::scenario::AnyKind;
 
 /// Each has its name on the command line, and is in `all` if every correct server must survive it. The others destroy synced
-/// data or change the addresses of nodes.
-const KINDS: [(&str, AnyKind, bool); 15] = [
+/// data or change the addresses or names of nodes.
+const KINDS: [(&str, AnyKind, bool); 16] = [
     ("clock-rate", AnyKind::ClockRate, true),
     ("clock-step", AnyKind::ClockStep, true),
     ("disk-error", AnyKind::DiskError, true),
@@ -14,6 +14,7 @@ const KINDS: [(&str, AnyKind, bool); 15] = [
     ("signal-term", AnyKind::SignalTerm, true),
     ("no-descriptors", AnyKind::NoDescriptors, true),
     ("new-address", AnyKind::NewAddress, false),
+    ("unknown-name", AnyKind::UnknownName, false),
     ("torn-write", AnyKind::TornWrite, false),
     ("rot", AnyKind::Rot, false),
     ("bad-sector", AnyKind::BadSector, false),

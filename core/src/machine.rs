@@ -340,6 +340,8 @@ pub struct Preview {
     pub is_cut_off: bool,
     /// True if [`Context::has_fault`] would now say that the process has no free descriptor.
     pub lacks_descriptors: bool,
+    /// The stopped nodes whose host names do not resolve.
+    pub unknown_names: NodeSet,
     /// False if [`Context::file_error`] is sure to return `None` in this step.
     pub has_disk_faults: bool,
     /// The fault that lets the threads of this node rest, if one lasts.

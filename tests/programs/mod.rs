@@ -2,6 +2,7 @@
 #![cfg(all(feature = "programs", target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 
 mod commands;
+mod episodes;
 mod exemptions;
 mod explanations;
 mod replicas;

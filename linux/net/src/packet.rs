@@ -107,6 +107,19 @@ impl Route {
 }
 
 impl Packet {
+    /// Returns true if it has bytes that the program has just written.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn has_new_data(&self) -> bool {
+        match &self.content {
+            Content::Tcp(Segment::Data { load: Load::Chunk(chunk), .. }) => {
+                matches!(chunk.cause, Cause::Write(_))
+            }
+            Content::Tcp(Segment::Data { load: Load::Buffered(_), .. }) | Content::Udp(_) => true,
+            Content::Tcp(_) | Content::Unreachable => false,
+        }
+    }
+
     /// Returns the answer of a computer that has no socket for this packet.
     #[must_use]
     pub fn refusal(&self) -> Option<Self> {

@@ -23,7 +23,9 @@ use crate::tracer::{Pinning, Processor, Vdso};
 use crate::{Network, Packet};
 use breakpoints::PollingLoop;
 use files::{DiskChange, Files};
-use interregnum_core::{Activity, DiskError, FingerprintHasher, LocalTime, NodeId, Span, WallTime};
+use interregnum_core::{
+    Activity, DiskError, FingerprintHasher, LocalTime, NodeId, NodeSet, Span, WallTime,
+};
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use io::{AsyncIo, Objects, WRITES_PER_SPLIT};
 use libc::c_int;
@@ -180,6 +182,11 @@ pub(crate) struct Kernel {
     pub(crate) rested: Span,
     pub(crate) call_count: u64,
     pub(crate) crash_count: u64,
+    /// The places of those rests, if the user wants to see them.
+    pub(crate) rest_places: Option<Vec<String>>,
+    /// The nodes that `/etc/hosts` leaves out in this step, and those that it has lacked when a program read it.
+    pub(crate) unknown_names: NodeSet,
+    pub(crate) missed_names: NodeSet,
     /// The true time of the present step.
     pub(crate) elapsed: Span,
     launch: Launch,
@@ -253,6 +260,9 @@ impl Kernel {
             polling_loops: PollingLoop::recall(),
             history: String::new(),
             rested: Span::ZERO,
+            rest_places: None,
+            unknown_names: NodeSet::EMPTY,
+            missed_names: NodeSet::EMPTY,
             call_count: 0,
             crash_count: 0,
             elapsed: Span::ZERO,

@@ -8,8 +8,10 @@
 //!
 //! If locks protect all shared data, rests just before those locks can give every order of the threads. These places are a small
 //! share of all, so half of the faults choose only among them.
+//!
+//! The code that Java generates has no points. Its threads rest at system calls instead, above all where they wake and wait.
 
-use super::tasks::{Pid, Tid};
+use super::tasks::{Pid, Thread, Tid};
 use super::time::Alarm;
 use super::waits::name_of;
 use super::{Kernel, Output};
@@ -41,6 +43,9 @@ const LOADING_TIME: Span = Span::millis(100);
 /// The low bits of the stack pointer tell the callers of a system call apart. Stacks are aligned to at least this size.
 const STACK_ALIGNMENT: u64 = 2_048;
 
+/// Its path within the folder of a Java installation.
+const JAVA_LIBRARY: &str = "lib/server/libjvm.so";
+
 /// The state of the present fault.
 pub(super) struct Rests {
     seed: u64,
@@ -57,9 +62,10 @@ pub(super) struct Rests {
     opening_times: BTreeMap<u64, LocalTime>,
     /// The chosen points of the processes that have their breakpoints.
     sites: BTreeMap<Pid, BTreeMap<u64, Site>>,
+    java_processes: BTreeSet<Pid>,
     /// The breakpoints that must be set again, each with its time.
     closed_sites: BTreeSet<(Pid, LocalTime, u64)>,
-    /// Only a run whose steps are read fills this.
+    /// This is filled only if the steps or the places of the rests are read.
     binaries: BTreeMap<Pid, Binaries>,
 }
 
@@ -89,6 +95,7 @@ impl Rests {
             next_rest_at: LocalTime(0),
             opening_times: BTreeMap::new(),
             sites: BTreeMap::new(),
+            java_processes: BTreeSet::new(),
             closed_sites: BTreeSet::new(),
             binaries: BTreeMap::new(),
         }
@@ -140,6 +147,7 @@ impl Rests {
 
     pub(super) fn forget_process(&mut self, process: Pid) {
         self.sites.remove(&process);
+        self.java_processes.remove(&process);
         self.binaries.remove(&process);
     }
 
@@ -180,8 +188,19 @@ impl Kernel {
         if self.threads.len() == 1 || (process.threads.len() == 1 && !has_loaded) {
             return Vec::new();
         }
-        let mut points = points_in(&self.mappings(id));
+        let mut mappings = self.mappings(id);
         let Some(rests) = &mut self.rests else { return Vec::new() };
+        let java_folder = mappings.iter().find_map(|it| it.name.strip_suffix(JAVA_LIBRARY));
+        let java_folder = java_folder.map(str::to_owned);
+        if let Some(folder) = &java_folder {
+            // The points of the virtual machine would take most rests, and say nothing about the program.
+            mappings.retain(|mapping| !mapping.name.starts_with(folder));
+            rests.java_processes.insert(id);
+        }
+        let mut points = points_in(&mappings);
+        if java_folder.is_some() {
+            points.retain(|point| !point.is_in_runtime);
+        }
         if rests.is_only_before_locks {
             points.retain(|point| point.is_before_lock && !point.is_in_runtime);
         }
@@ -201,7 +220,7 @@ impl Kernel {
     pub(super) fn draw_rest_at(&mut self, id: Tid, address: u64) -> Option<LocalTime> {
         let process = self.thread(id).process;
         self.rests.as_ref()?.sites.get(&process)?.get(&address)?;
-        self.draw_rest(id, address)
+        self.draw_rest(id, address, None)
     }
 
     /// Lets a thread take its next turn at once, or after a rest.
@@ -218,7 +237,8 @@ impl Kernel {
         if self.threads.len() <= 1 {
             return None;
         }
-        let depth = self.threads.get(&id)?.tracee.stack_pointer() % STACK_ALIGNMENT;
+        let thread = self.threads.get(&id)?;
+        let depth = thread.tracee.stack_pointer() % STACK_ALIGNMENT;
         // The highest bit keeps it apart from the addresses of points.
         let place =
             1 << 63 | u64::from(number.id().unsigned_abs()) << 16 | depth << 1 | side as u64;
@@ -241,35 +261,88 @@ impl Kernel {
         );
         // Calls are more than points, and most gaps with a call also have a point.
         let rarity = if is_of_runtime { 2 * RUNTIME_RARITY } else { 2 };
-        let is_chosen = !rests.is_only_before_locks && rests.chooses(place, rarity);
+        let is_chosen = if !rests.java_processes.contains(&thread.process) {
+            !rests.is_only_before_locks && rests.chooses(place, rarity)
+        } else if is_of_virtual_machine(thread) {
+            return None;
+        } else if number == futex {
+            rests.chooses(place, 1)
+        } else {
+            !rests.is_only_before_locks && rests.chooses(place, rarity / 2)
+        };
         let lacks_places = rests.opening_times.is_empty() && self.now() >= rests.middle;
         if !is_chosen && !lacks_places {
             return None;
         }
-        self.draw_rest(id, place)
+        self.draw_rest(id, place, Some(number))
     }
 
-    fn draw_rest(&mut self, id: Tid, place: u64) -> Option<LocalTime> {
+    fn draw_rest(&mut self, id: Tid, place: u64, call: Option<Sysno>) -> Option<LocalTime> {
         let now = self.now();
         let end = self.rests.as_mut()?.draw(place, now)?;
         self.rested = self.rested + end.since(now);
         if self.net.tells_activities() {
-            self.tell_rest(id, end.since(now));
+            self.tell_rest(id, end.since(now), call);
+        }
+        if self.rest_places.is_some() {
+            self.note_place(id, call);
         }
         Some(end)
     }
 
-    fn tell_rest(&mut self, id: Tid, length: Span) {
-        let Some(mut rests) = self.rests.take() else { return };
-        let thread = self.thread(id);
-        let binaries = rests.binaries.entry(thread.process);
-        let binaries = binaries.or_insert_with(|| Binaries::new(self.mappings(thread.process)));
+    fn tell_rest(&mut self, id: Tid, length: Span, call: Option<Sysno>) {
         let length = Span::micros(length.as_nanos().div_ceil(1_000));
-        let mut words = format!("lets {} rest for {length}", name_of(thread));
-        if let Some(frame) = frames_of_user(&binaries.stack_of(&thread.tracee)).first() {
-            words += &format!(" in {frame}");
+        let mut words = format!("lets {} rest for {length}", name_of(self.thread(id)));
+        if let Some(function) = self.function_of(id, call) {
+            words += &format!(" in {function}");
         }
         self.outputs.push(Output::Activity(Activity::Rests { length, words }));
-        self.rests = Some(rests);
     }
+
+    /// Generated code has no names, so its thread and its system call must tell the place.
+    fn note_place(&mut self, id: Tid, call: Option<Sysno>) {
+        let place = match (self.function_of(id, call), call) {
+            (Some(function), _) => function,
+            (None, Some(call)) => format!("{}, at `{call}`", name_of(self.thread(id))),
+            (None, None) => format!("{}, in code without a name", name_of(self.thread(id))),
+        };
+        if let Some(places) = &mut self.rest_places {
+            places.push(place);
+        }
+    }
+
+    /// Returns the innermost function of the user in which a thread stands. At a call, Java's stacks show only its runtime.
+    fn function_of(&mut self, id: Tid, call: Option<Sysno>) -> Option<String> {
+        let process = self.thread(id).process;
+        if call.is_some() && self.rests.as_ref()?.java_processes.contains(&process) {
+            return None;
+        }
+        let mut rests = self.rests.take()?;
+        let binaries = rests.binaries.entry(process);
+        let binaries = binaries.or_insert_with(|| Binaries::new(self.mappings(process)));
+        let stack = binaries.stack_of(&self.thread(id).tracee);
+        self.rests = Some(rests);
+        frames_of_user(&stack).into_iter().next()
+    }
+}
+
+/// Returns true for the threads in which Java compiles, collects garbage and keeps its books. They run no code of the program.
+fn is_of_virtual_machine(thread: &Thread) -> bool {
+    let starts = [
+        "VM ",
+        "C1 ",
+        "C2 ",
+        "JVMCI",
+        "G1 ",
+        "GC ",
+        "ZD",
+        "ZW",
+        "ZStat",
+        "Shenandoah",
+        "Service Thread",
+        "Monitor Defl",
+        "Sweeper",
+    ];
+    let name = thread.name_as_text();
+    starts.iter().any(|start| name.starts_with(start))
 }

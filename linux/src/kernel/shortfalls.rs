@@ -46,6 +46,10 @@ impl Shortfalls {
         if !path.starts_with(b"/proc/") && !path.starts_with(b"/sys/") {
             return;
         }
+        // Linux has no folder for a process that has ended, either. Java looks for that of its previous life.
+        if path.strip_prefix(b"/proc/").is_some_and(|name| name.iter().all(u8::is_ascii_digit)) {
+            return;
+        }
         let path = path.escape_ascii().to_string();
         if !ROUTINE_PATHS.iter().any(|start| path.starts_with(start)) {
             self.add(Shortfall::File(path));

@@ -4,13 +4,15 @@ use super::node_names::NodeNames;
 use crate::formatting::format_count;
 use interregnum_core::{NodeId, NodeSet};
 use interregnum_sim::run::traced::TracedFault;
-use interregnum_sim::scenario::{CalmPhase, Fault, FileTarget, Ratio, SeamSide, SocketFault};
+use interregnum_sim::scenario::{
+    CalmPhase, Fault, FileTarget, NamedKind, Ratio, SeamSide, SocketFault,
+};
 use serde_json::Value;
 
 /// The words of targets that add nothing to the list of the nodes that were hit.
-const WORDS_FOR_NODES: [&str; 11] = [
+const WORDS_FOR_NODES: [&str; 13] = [
     "", "all", "node", "nodes", "client", "random", "other", "than", "fault", "majority",
-    "minority",
+    "minority", "seam", "peer",
 ];
 
 /// Returns clauses that say which nodes and links the calm phase heals, each after a semicolon. Empty if it heals all.
@@ -39,6 +41,9 @@ pub(crate) fn describe(
         }
         None if fault.is_sigterm() => {
             format!("SIGTERM on {whom}{length}")
+        }
+        None if fault.named_kind() == Some(NamedKind::UnknownName) => {
+            format!("the host names of {whom} are unknown during stops{length}")
         }
         Some(change) if change.switch_off => {
             format!("change of members to {whom}, then the removed nodes are switched off")

@@ -35,8 +35,8 @@ pub use fault::{
     CloggedLinks, CommandKind, Crash, DamagedRecords, DiskErrors, DiskOperation, Fault,
     FaultFamily, FaultKind, FaultyDisks, FileTarget, HeldMessages, LinkKind, LostChanges,
     MessageFilter, MessageShare, NamedKind, Partition, PartitionShape, PathPattern, Pause,
-    PowerLoss, START_SEAM, SYNC_SEAM, SeamSide, SeamTrigger, SlowDisk, SlowMessages, SlowNodes,
-    SocketFault, TornWrite, UnavailableDisks, WRITE_SEAM, seams_with,
+    PowerLoss, START_SEAM, SYNC_SEAM, SeamSide, SeamTarget, SeamTrigger, SlowDisk, SlowMessages,
+    SlowNodes, SocketFault, TornWrite, UnavailableDisks, WRITE_SEAM, seams_with,
 };
 pub use hash::{replay_hash, scenario_hash};
 pub use layout::{format_json, to_formatted_json};

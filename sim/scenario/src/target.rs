@@ -14,6 +14,7 @@
 //! | `{"fault": 0}` | the nodes hit by `faults[0]`, if it has begun |
 //! | `{"holder": {"role": 3}}` | a role with an argument; each system defines its own |
 //! | `{"files": {"on": "all", "path": "*.log"}}` | some files of real programs; see [`FileTarget`](crate::FileTarget) |
+//! | `{"seam": "node"}`, `{"seam": "peer"}` | a real program at the fault's seam; see [`SeamTarget`](crate::SeamTarget) |
 //! | `{"any": "follower", "other_than": {"fault": 0}}` | one random follower that `faults[0]` did not hit |
 //! | `{"random": 2, "other_than": "leader"}` | two random nodes that do not lead; one without `random` |
 //! | `["leader", {"random": 1}]` | the leader and one more node |

@@ -96,6 +96,7 @@ impl<M: Machine> Cluster<M> {
         let image = self.disk_image(process_index, scheduler);
         let process = &mut self.processes[process_index];
         process.is_up = true;
+        process.last_receiver = None;
         let config = Arc::clone(&process.config);
         self.interrupt_at_start(process_index, SeamSide::Before, scheduler);
         self.begin_step(process_index);

@@ -19,6 +19,12 @@ pub trait OperatingSystem<Message>: Debug + Send + Sync {
         false
     }
 
+    /// Returns true for a packet with bytes that a program has just written.
+    #[doc(hidden)]
+    fn has_new_data(&self, _message: &Message) -> bool {
+        false
+    }
+
     /// Returns the kernels of the present run, if they keep a state of their own.
     fn kernels(&self) -> Option<&dyn Kernels<Message>> {
         None

@@ -2,7 +2,7 @@
 
 use super::Delivery;
 use crate::cluster::clock::TrueTime;
-use interregnum_core::{Activity, Effect, Machine, ProcessId};
+use interregnum_core::{Activity, Effect, Machine, NodeId, ProcessId};
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
@@ -28,6 +28,8 @@ pub(crate) struct Process<M: Machine> {
     pub(super) faults_keeping_paused: VecDeque<u32>,
     /// True if a fault has sent `SIGTERM` to the present life.
     pub(crate) is_asked_to_stop: bool,
+    /// The node to which the present life of its program has last sent data.
+    pub(crate) last_receiver: Option<NodeId>,
     /// The remaining effects of the step in which the process was paused. They are carried out when it resumes.
     pub(super) remaining_effects: VecDeque<Effect<M>>,
     /// The activities among those effects, each after the number of the effects before it.
@@ -58,6 +60,7 @@ impl<M: Machine> Process<M> {
             faults_keeping_down: BTreeSet::new(),
             faults_keeping_paused: VecDeque::new(),
             is_asked_to_stop: false,
+            last_receiver: None,
             remaining_effects: VecDeque::new(),
             remaining_activities: VecDeque::new(),
             backlog: VecDeque::new(),

@@ -4,6 +4,7 @@ use super::event::Event;
 use super::{Cluster, Delivery, ProcessorTime, ProgramOutputs, Scheduler, TraceMark};
 use interregnum_core::{DiskImage, DiskPlace, Input, Machine, NodeId, NodeSet, Span};
 use interregnum_files::{Loss, Record};
+use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::path::Path;
 
@@ -61,6 +62,13 @@ pub trait RealPrograms<M: Machine>: Debug + Send + Sync {
 
     /// Returns the sums over the runs of all threads since the last call.
     fn take_processor_time(&self) -> ProcessorTime;
+
+    /// Returns the number of rests of threads at each place since the last call. To name a place takes time, so only the runs
+    /// after the first call count.
+    #[doc(hidden)]
+    fn take_rest_places(&self) -> BTreeMap<String, u64> {
+        BTreeMap::new()
+    }
 
     // The run loop tells the programs the following, each time before the observers see it.
 

@@ -8,10 +8,12 @@ use super::process::{EffectHandling, Interruption, PlannedInterruption};
 use super::{Cluster, CrashedStep, Miss, Scheduler, remove_first};
 use crate::cluster::event::{CrashCause, Event, MessageId};
 use crate::scenario::{PathPattern, START_SEAM, SYNC_SEAM, SeamSide, SeamTrigger};
-use interregnum_core::{Effect, Machine};
+use interregnum_core::{Effect, Machine, NodeId, NodeSet};
 
 /// The name under which faults wait for the common seam `write`. A system may have a `write` of its own.
 pub(crate) const ANY_WRITE: &str = "any write";
+/// The name under which faults wait for a packet with data of a program.
+pub(crate) const DATA_SENT: &str = "data sent";
 
 /// A fault that waits for a seam.
 #[derive(Debug)]
@@ -26,6 +28,8 @@ pub(crate) struct SeamWatch {
     pub(crate) process_indices: Vec<usize>,
     /// At a change or a sync of a real program, only these files count.
     pub(crate) files: Option<PathPattern>,
+    /// At [`DATA_SENT`], only the packets for these nodes count.
+    pub(crate) receivers: Option<NodeSet>,
     /// The effect on the process that reaches the seam. `None` if the fault affects other processes instead.
     pub(crate) interruption: Option<Interruption>,
     /// The number of effects after which a step that follows the seam is interrupted. `None` to interrupt at the seam
@@ -108,12 +112,14 @@ impl<M: Machine> Cluster<M> {
         let mut interruption = None;
         let mut watch_index = 0;
         let is_needed = self.is_needed(self.processes[process_index].id.node);
+        let last_receiver = self.processes[process_index].last_receiver;
         while let Some(watch) = self.seam_watches.get_mut(watch_index) {
             watch_index += 1;
             let is_reached = watch.side == side
                 && seams.iter().flatten().any(|seam| SeamTrigger::is_met(&watch.seam, seam))
                 && watch.process_indices.contains(&process_index)
                 && watch.files.as_ref().zip(path).is_none_or(|(files, path)| files.covers(path))
+                && watch.receivers.zip(last_receiver).is_none_or(|(all, node)| all.contains(node))
                 && !(is_needed && watch.interruption.is_some_and(|it| it != Interruption::Pause));
             if !is_reached || (interruption.is_some() && watch.interruption.is_some()) {
                 continue;
@@ -153,7 +159,7 @@ impl<M: Machine> Cluster<M> {
         effect: Effect<M>,
         scheduler: &mut impl Scheduler<M>,
     ) {
-        let mut seams = [None; 3];
+        let mut seams = [None; 4];
         let of_fact =
             if let Effect::Fact(fact) = &effect { (self.seam_of_fact)(fact) } else { None };
         let path = self.changed_path(&effect);
@@ -162,7 +168,13 @@ impl<M: Machine> Cluster<M> {
         {
             let is_write = matches!(effect, Effect::Write { .. });
             let own = self.seam_of(process_index, &effect, scheduler);
-            seams = [own, is_write.then_some(ANY_WRITE), of_fact.as_deref()];
+            let mut of_data = None;
+            if let Effect::Send { to, message } = &effect
+                && self.note_receiver(process_index, to.node, message)
+            {
+                of_data = Some(DATA_SENT);
+            }
+            seams = [own, is_write.then_some(ANY_WRITE), of_fact.as_deref(), of_data];
             let planned = &mut self.processes[process_index].planned_interruptions;
             let interruption = remove_first(planned, |next| next.after_effects <= effect_count);
             let at_seam =
@@ -193,6 +205,23 @@ impl<M: Machine> Cluster<M> {
                 self.discard(process_index, effect);
             }
         }
+    }
+
+    /// Returns true if a message has data of a program for another node, and remembers that node.
+    #[inline]
+    pub(super) fn note_receiver(
+        &mut self,
+        process_index: usize,
+        to: NodeId,
+        message: &M::Message,
+    ) -> bool {
+        let Some(system) = &self.operating_system else { return false };
+        let process = &mut self.processes[process_index];
+        if !system.has_new_data(message) || to == process.id.node {
+            return false;
+        }
+        process.last_receiver = Some(to);
+        true
     }
 
     /// Shows checks the last state of a process that has crashed in the middle of its step, if a part of that step has

@@ -109,7 +109,10 @@ impl<M: Machine> Cluster<M> {
     ) {
         let process = self.processes[process_index].id;
         match effect {
-            Effect::Send { to, message } => self.send_slowly(process_index, to, message, scheduler),
+            Effect::Send { to, message } => {
+                self.note_receiver(process_index, to.node, &message);
+                self.send_slowly(process_index, to, message, scheduler);
+            }
             Effect::Arm { timer, window } => {
                 self.arm_timer(process_index, timer, window, scheduler)
             }

@@ -5,7 +5,7 @@ use super::slab::fill;
 use super::{
     Cluster, MessageInFlight, NO_NAME_SERVER, ReachedAssertion, Scheduler, library_assertions,
 };
-use crate::scenario::SocketFault;
+use crate::scenario::{NamedKind, SocketFault};
 use interregnum_core::internal::FIXED_TIMING;
 use interregnum_core::{
     Activity, Assertion, DiskError, DiskPlace, DiskSlot, Effect, FileOperation, Host, Life,
@@ -105,6 +105,14 @@ impl<M: Machine, D: Scheduler<M>> Host<M> for StepHost<'_, M, D> {
             preview.thread_rests = self.scheduler.thread_rests(node);
             preview.lacks_descriptors =
                 self.scheduler.foresees_fault(SocketFault::NoDescriptors.class(), [node, node]);
+            for process in &self.cluster.processes {
+                let ends = [process.id.node; 2];
+                if !process.is_up
+                    && self.scheduler.foresees_fault(NamedKind::UnknownName.class(), ends)
+                {
+                    preview.unknown_names.insert(process.id.node);
+                }
+            }
         }
         preview
     }

@@ -36,6 +36,7 @@ use crate::system::{Measure, Recommendation, RunTotals, TimingFigure};
 use live::LiveScenario;
 use schemars::Schema;
 use serde_json::Value;
+use std::collections::BTreeMap;
 use std::fmt;
 
 /// A registered system. This trait hides the types of the system's machine and settings.
@@ -117,6 +118,13 @@ pub trait AnySystem: Send + Sync {
     /// Returns the processor time of the runs since the last call, if there were any with real programs.
     fn take_processor_time(&self) -> Option<ProcessorTime> {
         None
+    }
+
+    /// Returns the number of rests of threads at each place since the last call. To name a place takes time, so only the runs
+    /// after the first call count.
+    #[doc(hidden)]
+    fn take_rest_places(&self) -> BTreeMap<String, u64> {
+        BTreeMap::new()
     }
 
     /// Returns true if some nodes run tokio programs or real ones. Their events take much longer than those of machines.

@@ -3,7 +3,7 @@
 use crate::check::{BugExemption, PlantedBug, Property};
 use crate::cluster::ProcessorTime;
 use crate::explore::cluster::SearchFunctions;
-use crate::registry::system_scenario::{AsLive, FailoverTime, SystemScenario, decode_workload};
+use crate::registry::system_scenario::{AsLive, SharedSurvey, SystemScenario, decode_workload};
 use crate::registry::{AnySystem, PreparedScenario, limits, validation};
 use crate::run::configured_system::WithSetup;
 use crate::run::outcome::Outcome;
@@ -53,7 +53,7 @@ pub struct Registration<S: System> {
     seams: &'static [&'static str],
     counters: &'static [&'static str],
     /// By the hashes of the scenarios with random faults.
-    failover_times: Mutex<BTreeMap<Fingerprint, FailoverTime>>,
+    surveys: Mutex<BTreeMap<Fingerprint, SharedSurvey>>,
 }
 
 impl<S: System> Registration<S> {
@@ -82,7 +82,7 @@ impl<S: System> Registration<S> {
             system: Arc::new(system),
             search_functions: None,
             as_live: None,
-            failover_times: Mutex::default(),
+            surveys: Mutex::default(),
             with_fixed_members: None,
         }
     }
@@ -201,6 +201,10 @@ impl<S: System> AnySystem for Registration<S> {
         (time.runs > 0).then_some(time)
     }
 
+    fn take_rest_places(&self) -> BTreeMap<String, u64> {
+        programs_of(&*self.system).take_rest_places()
+    }
+
     fn record_kinds(&self) -> &'static [&'static str] {
         S::RECORD_KINDS
     }
@@ -277,10 +281,9 @@ impl<S: System> AnySystem for Registration<S> {
             Ok(mut prepared) => {
                 prepared.as_live = self.as_live;
                 if scenario.chaos.is_some() && self.profile().plan.paces_by_failover {
-                    let mut times =
-                        self.failover_times.lock().unwrap_or_else(PoisonError::into_inner);
-                    prepared.failover_time =
-                        Arc::clone(times.entry(scenario_hash(&scenario)).or_default());
+                    let mut surveys = self.surveys.lock().unwrap_or_else(PoisonError::into_inner);
+                    prepared.survey =
+                        Arc::clone(surveys.entry(scenario_hash(&scenario)).or_default());
                 }
                 let system = WithSetup { system: &*self.system, setup: &prepared.setup() };
                 mistakes.extend(validation::check_against_setup(&system));

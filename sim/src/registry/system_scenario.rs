@@ -13,6 +13,7 @@ use crate::run::monitor::{Cancelled, Monitor, NoMonitor};
 use crate::run::outcome::Outcome;
 use crate::run::programs::programs_of;
 use crate::run::staging::{StagedDeployment, stage};
+use crate::run::survey::Survey;
 use crate::run::trace::Recorder;
 use crate::run::trials::{self, Fork};
 use crate::run::{plan, rerun, run};
@@ -74,11 +75,11 @@ pub(super) struct SystemScenario<S: System> {
     planted_bug: Option<&'static PlantedBug>,
     search_functions: Option<SearchFunctions<S>>,
     pub(super) as_live: Option<AsLive<S>>,
-    pub(super) failover_time: FailoverTime,
+    pub(super) survey: SharedSurvey,
 }
 
-/// The result of [`trials::failover_time`]. All preparations of one scenario share it, because a trial costs most of a run.
-pub(super) type FailoverTime = Arc<OnceLock<Option<Span>>>;
+/// All preparations of one scenario share their survey, because it costs most of a run.
+pub(super) type SharedSurvey = Arc<OnceLock<Survey>>;
 
 impl<S: System> SystemScenario<S> {
     /// Reads and checks everything that does not depend on the seed.
@@ -107,7 +108,7 @@ impl<S: System> SystemScenario<S> {
             planted_bug,
             search_functions,
             as_live: None,
-            failover_time: FailoverTime::default(),
+            survey: SharedSurvey::default(),
         };
         prepared.check_sizes(&mut mistakes);
         if scenario.choices.is_some() && search_functions.is_none() {
@@ -184,15 +185,20 @@ impl<S: System> SystemScenario<S> {
     }
 
     /// Runs another scenario for the same system and planted bug, in the present thread.
-    fn run_variant(&self, scenario: &Scenario, seed: u64) -> Option<Outcome> {
-        self.prepare_other(scenario)?.run_here(seed, None, None, &NoMonitor).ok()
+    fn run_variant(
+        &self,
+        scenario: &Scenario,
+        seed: u64,
+        recorder: Option<&mut dyn Recorder>,
+    ) -> Option<Outcome> {
+        self.prepare_other(scenario)?.run_here(seed, None, recorder, &NoMonitor).ok()
     }
 
-    fn failover_time(&self) -> Option<Span> {
-        *self.failover_time.get_or_init(|| {
+    fn survey(&self) -> &Survey {
+        self.survey.get_or_init(|| {
             let system = WithSetup { system: &*self.system, setup: &self.setup() };
-            trials::failover_time(&system, &|scenario, seed| {
-                let outcome = self.run_variant(scenario, seed);
+            Survey::of(&system, &|scenario, seed, recorder| {
+                let outcome = self.run_variant(scenario, seed, recorder);
                 // The cost of a run must not include that of its trial.
                 programs_of(&*self.system).take_processor_time();
                 outcome
@@ -234,8 +240,7 @@ impl<S: System> SystemScenario<S> {
         let setup = prepared.as_ref().unwrap_or(self).setup();
         let chosen_settings = chosen_settings.unwrap_or_default();
         let recorder = recorder.map(|recorder| recorder as &mut dyn Recorder);
-        let failover_time = self.failover_time();
-        let mut outcome = run(&*self.system, &setup, failover_time, seed, fork, recorder, monitor)?;
+        let mut outcome = run(&*self.system, &setup, self.survey(), seed, fork, recorder, monitor)?;
         if chosen_settings.iter().any(|(name, _)| name == RandomSettings::NODE_SETTINGS) {
             // A node reads them only if it restarts, which is random, too.
             outcome.unread_settings.clear();
@@ -308,7 +313,9 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
         let roles = self.system.target_words();
         warnings.extend(warnings::overlapping_targets(&self.scenario, roles));
         warnings.extend(warnings::ineffective_faults(&self.scenario, roles, &|| {
-            trials::reads_wall_clock(&system, &|scenario, seed| self.run_variant(scenario, seed))
+            trials::reads_wall_clock(&system, &|scenario, seed, recorder| {
+                self.run_variant(scenario, seed, recorder)
+            })
         }));
         warnings
     }
@@ -399,7 +406,7 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
         let nodes = prepared.scenario.cluster.nodes.saturating_add(deployment.shared_disks);
         let clients = prepared.system.workload(&prepared.setup()).ok()?.clients();
         let system = WithSetup { system: &*prepared.system, setup: &prepared.setup() };
-        let plan = plan::Plan::draw(&system, (nodes, clients), self.failover_time(), seed);
+        let plan = plan::Plan::draw(&system, (nodes, clients), self.survey(), seed);
         Some(plan.explicit(&prepared.scenario))
     }
 }

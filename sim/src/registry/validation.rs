@@ -136,26 +136,37 @@ fn unknown_hosts(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
     mistakes
 }
 
-/// Returns a mistake for each listed fault that starts an unknown command, or one whose prefix gives it another time.
+/// Returns a mistake for each listed fault that starts or awaits an unknown command, or one whose prefix gives it another time.
 fn impossible_commands(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
     let names = Vec::from_iter(system.commands().iter().map(|command| command.name));
     let mut mistakes = Vec::new();
     for (index, fault) in system.scenario().faults.iter().enumerate() {
-        if fault.named_kind() != Some(NamedKind::Command) {
-            continue;
+        if fault.named_kind() == Some(NamedKind::Command) {
+            let path = format!("faults[{index}].command.name");
+            let name = fault.command_name().unwrap_or_default();
+            mistakes.extend(impossible_command(path, name, &names));
         }
-        let path = format!("faults[{index}].command.name");
-        let name = fault.command_name().unwrap_or_default();
-        if !names.contains(&name) {
-            let message = format!("no folder of commands has `{}`", name.escape_debug());
-            let help = suggest_name(name, "the commands", names.iter().copied());
-            mistakes.push(Mistake { help, ..Mistake::new(path, message) });
-        } else if CommandKind::of(name).runs_without_faults() {
-            let message = format!("`{name}` runs by itself, while no fault lasts");
-            mistakes.push(Mistake::new(path, message).with_help("leave it out"));
+        if let Some(when) = &fault.when
+            && let Some(name) = when.awaited_command()
+            && system.profile().runs_commands
+        {
+            mistakes.extend(impossible_command(format!("faults[{index}].when.seam"), name, &names));
         }
     }
     mistakes
+}
+
+fn impossible_command(path: String, name: &str, names: &[&str]) -> Option<Mistake> {
+    if !names.contains(&name) {
+        let message = format!("no folder of commands has `{}`", name.escape_debug());
+        let help = suggest_name(name, "the commands", names.iter().copied());
+        return Some(Mistake { help, ..Mistake::new(path, message) });
+    }
+    if CommandKind::of(name).runs_without_faults() {
+        let message = format!("`{name}` runs by itself, while no fault lasts");
+        return Some(Mistake::new(path, message).with_help("leave it out"));
+    }
+    None
 }
 
 fn impossible_counts(

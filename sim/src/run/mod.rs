@@ -6,7 +6,7 @@
 //! | `timeline` | orders events by virtual time, and decides when messages and timers are due |
 //! | `faults` | begins, aims, ends and describes the planned faults |
 //! | `programs` | tells real programs what happens, and waits until they are ready |
-//! | `trials`, `lessons` | make the runs that prepare a run, and make a refused run again |
+//! | `trials`, `survey`, `lessons` | make the runs that prepare a run, and make a refused run again |
 //! | `operator` | changes the members |
 //! | `calm_phase` | ends the faults and heals enough nodes, so that liveness can be judged |
 //! | `observers`, `service`, `slow_faults`, `latency`, `highlights`, `chronicle`, `trace`, `activities` | observe the events |
@@ -42,6 +42,7 @@ mod slow_faults;
 pub(crate) mod staging;
 #[doc(hidden)]
 pub mod stored_text;
+pub(crate) mod survey;
 mod timeline;
 pub mod trace;
 pub mod traced;
@@ -69,6 +70,7 @@ use crate::run::panics::AttributedPanic;
 use crate::run::plan::Plan;
 use crate::run::service::{RequiredNodes, ServiceGuarantee, ServiceTracker};
 use crate::run::staging::StagedDeployment;
+use crate::run::survey::Survey;
 use crate::run::timeline::{OrderedLinks, ScheduledEvent, Timeline};
 use crate::run::trace::{Recorder, Tracer};
 use crate::scenario::CalmPhase;
@@ -79,6 +81,7 @@ use crate::system::{
 use calm_phase::CalmObstacle;
 use configured_system::WithSetup;
 use faults::FaultState;
+use faults::targets::NodesAtSeam;
 use interregnum_core::{LocalTime, NodeId, NodeSet, Span};
 use operator::Operator;
 use programs::programs_of;
@@ -108,6 +111,8 @@ struct Run<'r, S: System> {
     clients: RunningWorkload<S::Process>,
     /// The state of each planned fault, in the order of `plan.faults`.
     fault_states: Vec<FaultState>,
+    /// The nodes at a seam, while the fault that has waited for it begins.
+    at_seam: Option<NodesAtSeam>,
     /// `None` without `workload.members`.
     operator: Option<Operator>,
     seed: u64,
@@ -139,7 +144,7 @@ struct Run<'r, S: System> {
 pub(crate) fn run<'r, S: System>(
     system: &'r S,
     setup: &'r Setup<'r, S>,
-    failover_time: Option<Span>,
+    survey: &Survey,
     seed: u64,
     fork: trials::Fork,
     recorder: Option<&'r mut dyn Recorder>,
@@ -154,7 +159,7 @@ pub(crate) fn run<'r, S: System>(
             programs_of(system).request_cores(node, at);
         }
     }
-    let mut run = match Run::new(system, setup, failover_time, seed, recorder, monitor) {
+    let mut run = match Run::new(system, setup, survey, seed, recorder, monitor) {
         Ok(run) => run,
         // `prepare` has already deployed this scenario without mistakes, so a second attempt fails only if the system
         // does not behave the same each time.
@@ -240,7 +245,7 @@ impl<'r, S: System> Run<'r, S> {
     fn new(
         system: &'r S,
         setup: &'r Setup<'r, S>,
-        failover_time: Option<Span>,
+        survey: &Survey,
         seed: u64,
         recorder: Option<&'r mut dyn Recorder>,
         monitor: &'r dyn Monitor,
@@ -251,7 +256,7 @@ impl<'r, S: System> Run<'r, S> {
         let node_count = scenario.cluster.nodes.saturating_add(deployment.shared_disks);
         let client_count = workload.clients();
         let configured = WithSetup { system, setup };
-        let plan = Plan::draw(&configured, (node_count, client_count), failover_time, seed);
+        let plan = Plan::draw(&configured, (node_count, client_count), survey, seed);
         let clock = |node: NodeId| {
             let planned = plan.clocks.get(node.index()).cloned();
             planned.unwrap_or_else(|| (0, Clock::new(0, LocalTime(0))))
@@ -295,6 +300,7 @@ impl<'r, S: System> Run<'r, S> {
             profile: Profile::of(system),
             programs: programs_of(system),
             fault_states: plan.faults.iter().map(|_| FaultState::default()).collect(),
+            at_seam: None,
             operator,
             plan,
             cluster,

@@ -3,7 +3,7 @@
 //! | run | reason | cost |
 //! | --- | --- | --- |
 //! | [trial of wall clocks](reads_wall_clock) | A listed step of a wall clock gets a warning if no process reads that clock. | 3 s of virtual time, once for such a scenario |
-//! | [trial of a failover](failover_time) | Random faults must outlast an election of real servers. | 3/8 of the time of the faults and a calm phase, once for each scenario and each role that is tried |
+//! | [survey](super::survey) | Random faults must outlast an election of real servers, and wait for events that occur. | about half of the time of the faults and a calm phase, once for each scenario and each role that is tried |
 //! | [rehearsal of seed 0](isolated) | Values that a tokio program sets only once must not depend on the first seed of the process. | one run for each test of tokio programs, or two if it is refused |
 //! | [rehearsal of the seed](isolated) | The first use of a `static` must not be part of a real run. The logs of `INTERREGNUM_LOG` come from such a run, too. | one run for each test of tokio programs, and one for its logs |
 //! | [further attempt](super::lessons) | A machine has learnt too late what it needed, such as the place of a spin loop. | at most eight runs, only after a refusal |
@@ -17,7 +17,7 @@ use super::panics::{as_silent_as_here, with_silent_panics};
 use super::trace::Recorder;
 use crate::cluster::OperatingSystem;
 use crate::cluster::clock::TrueTime;
-use crate::scenario::{CalmPhase, Duration, Expectation, Fault, Scenario, Target};
+use crate::scenario::{Duration, Scenario};
 use crate::system::profile::Profile;
 use interregnum_core::Span;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -25,14 +25,14 @@ use std::thread;
 
 const CLOCK_TRIAL_TIME: Span = Span::secs(3);
 const MAX_CLOCK_TRIAL_EVENTS: u64 = 100_000;
-/// The seeds are fixed, so a trial has the same result in each replay.
+/// The seed is fixed, so a trial has the same result in each replay.
 const CLOCK_TRIAL_SEED: u64 = 1;
-const FAILOVER_TRIAL_SEED: u64 = 0;
 /// That of a main thread.
 const STACK_BYTES: usize = 8 << 20;
 
 /// Runs another scenario of the same system with a seed, in the present thread. Returns `None` if the scenario is not valid.
-pub(crate) type RunVariant<'r> = dyn Fn(&Scenario, u64) -> Option<Outcome> + Sync + 'r;
+pub(crate) type RunVariant<'r> =
+    dyn Fn(&Scenario, u64, Option<&mut dyn Recorder>) -> Option<Outcome> + Sync + 'r;
 
 /// A time, and the seed whose random numbers the run uses from then on.
 pub(crate) type Fork = Option<(TrueTime, u64)>;
@@ -55,37 +55,15 @@ pub(crate) fn reads_wall_clock(system: &dyn ConfiguredSystem, run: &RunVariant<'
         max_events: MAX_CLOCK_TRIAL_EVENTS,
         ..system.scenario().clone()
     };
-    match catch_unwind(AssertUnwindSafe(|| run(&scenario, CLOCK_TRIAL_SEED))) {
+    match catch_unwind(AssertUnwindSafe(|| run(&scenario, CLOCK_TRIAL_SEED, None))) {
         Ok(Some(outcome)) => outcome.counts.contains_key(WALL_CLOCK_READ),
         // If a check or the workload panics here, the real run will report it.
         Ok(None) | Err(_) => true,
     }
 }
 
-/// Measures the time that real servers need to replace a silent leader, if all nodes are real programs and they have a role.
-///
-/// That time comes from their leases and their timeouts, which the simulator cannot read. A fault must outlast it to cause an
-/// election, and a much longer fault wastes the run.
-pub(crate) fn failover_time(system: &dyn ConfiguredSystem, run: &RunVariant<'_>) -> Option<Span> {
-    let scenario = system.scenario();
-    if system.program_nodes().len() < scenario.cluster.nodes.into() {
-        return None;
-    }
-    let kinds = system.node_kinds();
-    for role in system.target_words() {
-        if kinds.iter().all(|kind| kind.name != *role)
-            && let Some(trial) = with_paused_holder(scenario, role)
-            && let Some(outcome) = in_own_threads(&|| run(&trial, FAILOVER_TRIAL_SEED))
-            && let Some(time) = time_until_successor(&outcome, role)
-        {
-            return Some(time);
-        }
-    }
-    None
-}
-
 /// Makes each attempt at a trial in a new thread, because real programs keep the state of a run in their thread.
-fn in_own_threads(run: &(dyn Fn() -> Option<Outcome> + Sync)) -> Option<Outcome> {
+pub(super) fn in_own_threads<T: Send>(run: &(dyn Fn() -> Option<T> + Sync)) -> Option<T> {
     let mut attempts = Attempts::default();
     loop {
         let attempt = || with_silent_panics(|| attempts.make(run));
@@ -96,35 +74,6 @@ fn in_own_threads(run: &(dyn Fn() -> Option<Outcome> + Sync)) -> Option<Outcome>
             return outcome;
         }
     }
-}
-
-/// Returns a scenario that only pauses a holder of this role, or `None` if `scenario` has no random faults.
-fn with_paused_holder(scenario: &Scenario, role: &str) -> Option<Scenario> {
-    let eighth = scenario.chaos.as_ref()?.lasts.0.mul_div_floor(1, 8);
-    let holder = Target::Any { word: role.to_owned(), other_than: None };
-    // Episodes would have no room for a longer failover.
-    let pause = Fault::pause(holder).at(eighth).lasting(eighth.times(2));
-    Some(Scenario {
-        faults: vec![pause],
-        chaos: None,
-        duration: Some(Duration(eighth.times(3))),
-        calm: CalmPhase::default(),
-        expect: Expectation::default(),
-        ..scenario.clone()
-    })
-}
-
-/// Returns the time from the pause of a trial until the role had a new holder, if it had a single one before.
-fn time_until_successor(trial: &Outcome, role: &str) -> Option<Span> {
-    let paused_at = trial.scripted.first()?.at_ns?;
-    let lane = trial.lanes.iter().find(|lane| lane.name == role)?;
-    let begun = lane.terms.iter().filter(|term| term.from_ns <= paused_at);
-    let holders = begun.filter(|term| term.ended.as_ref().is_none_or(|(at, _)| *at > paused_at));
-    if holders.count() > 1 {
-        return None;
-    }
-    let next = lane.terms.iter().find(|term| term.from_ns > paused_at)?;
-    Some(Span::millis((next.from_ns - paused_at).div_ceil(1_000_000)))
 }
 
 /// Makes a run in the place that the operating system chooses, after the rehearsals for which it asks.

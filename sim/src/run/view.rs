@@ -7,6 +7,7 @@ use super::Run;
 use super::calm_phase::CalmObstacle;
 use super::configured_system::ConfiguredSystem;
 use super::faults::FaultState;
+use super::faults::targets::NodesAtSeam;
 use super::operator::Operator;
 use super::plan::Plan;
 use crate::cluster::clock::TrueTime;
@@ -26,6 +27,7 @@ pub(super) struct RunView<'v> {
     pub(super) network: &'v Network,
     pub(super) plan: &'v Plan,
     pub(super) fault_states: &'v [FaultState],
+    pub(super) at_seam: Option<NodesAtSeam>,
     pub(super) fault_effects: &'v [FaultEffects],
     pub(super) affected_records: &'v LiteMap<(u32, &'static str), u64>,
     pub(super) operator: Option<&'v Operator>,
@@ -47,6 +49,7 @@ impl<S: System> Run<'_, S> {
             network: &self.cluster.network,
             plan: &self.plan,
             fault_states: &self.fault_states,
+            at_seam: self.at_seam,
             fault_effects: self.cluster.fault_effects(),
             affected_records: self.cluster.affected_records(),
             operator: self.operator.as_ref(),

@@ -52,9 +52,8 @@ pub struct Profile {
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct PlanOdds {
-    /// The share of runs with many independent faults, if there are three or more servers. Other clusters have a third, or
-    /// two thirds with shared disks.
-    pub(crate) dense_ppm: u32,
+    /// True if most runs get episodes that are composed from parts.
+    pub(crate) composes_episodes: bool,
     /// The share of runs with episodes that also have faults in the background.
     pub(crate) background_percent: u32,
     /// The share of faults that aim at a server, in quarters. The others may also hit clients.
@@ -70,14 +69,10 @@ pub struct PlanOdds {
     /// A run with at least 10 s of faults gets at least this many that wait for no seam. Scenarios require a number of faults
     /// with `expect.at_least`, and slow episodes give few.
     pub(crate) min_faults: usize,
-    /// True if some faults wait for a sync or a rare change of a file.
-    pub(crate) aims_at_files: bool,
     /// The share of runs in which the clients get time before the first fault.
     pub(crate) warm_up_ppm: u32,
     /// The share of runs with each requested fault of sockets, if partitions are allowed, too. Otherwise it is 70 %.
     pub(crate) socket_fault_percent: u32,
-    /// The share of runs with SIGTERM, if it is requested and partitions are allowed, too. Otherwise all runs have it.
-    pub(crate) sigterm_percent: u32,
     /// The choices for the share of packets that reset their connection, if resets last for the whole run.
     pub(crate) reset_percents: [u32; 3],
 }
@@ -161,7 +156,7 @@ impl Profile {
         reads_host_files: false,
         affords_further_runs: true,
         plan: PlanOdds {
-            dense_ppm: 333_333,
+            composes_episodes: false,
             background_percent: 100,
             server_quarters: 0,
             min_mean_gap: Span::ZERO,
@@ -169,10 +164,8 @@ impl Profile {
             paces_by_failover: false,
             recovers_between_episodes: false,
             min_faults: 36,
-            aims_at_files: false,
             warm_up_ppm: 0,
             socket_fault_percent: 70,
-            sigterm_percent: 100,
             reset_percents: [3, 10, 30],
         },
         reduction: ReductionRules {
@@ -226,7 +219,7 @@ impl Profile {
         tracks_files: true,
         has_output_seams: true,
         runs_commands: true,
-        own_kinds: &[NamedKind::SignalTerm, NamedKind::ThreadRests],
+        own_kinds: &[NamedKind::SignalTerm, NamedKind::ThreadRests, NamedKind::UnknownName],
         implied_kinds: &[NamedKind::TcpReset],
         has_client_nodes: true,
         client_timeout: Some(Span::secs(3)),
@@ -236,8 +229,7 @@ impl Profile {
         reads_host_files: true,
         affords_further_runs: false,
         plan: PlanOdds {
-            // A cluster of real servers hardly works in a dense run.
-            dense_ppm: 166_666,
+            composes_episodes: true,
             // TCP turns lost and held packets into long silences.
             background_percent: 50,
             server_quarters: 3,
@@ -246,12 +238,10 @@ impl Profile {
             paces_by_failover: true,
             recovers_between_episodes: true,
             min_faults: 0,
-            aims_at_files: true,
             // A server is often ready before its first election, and faults need data to destroy.
             warm_up_ppm: 850_000,
-            // These two can hide the bugs that need a long connection, or a cluster that works.
+            // Resets can hide the bugs that need a long connection, or a cluster that works.
             socket_fault_percent: 20,
-            sigterm_percent: 25,
             // Servers send many packets, and need seconds to connect again.
             reset_percents: [1, 1, 3],
         },

@@ -1,6 +1,7 @@
 //! `interregnum run`: runs scenarios with one or many seeds.
 
 mod failures;
+mod rest_places;
 
 use super::{outdated_history, start_threads};
 use crate::Program;
@@ -332,6 +333,9 @@ impl RunSession<'_> {
         let system = self.program.registry.find(&loaded.scenario.system);
         if let Some(system) = system {
             summary = summary.of_system(system);
+            if self.args.verbose {
+                system.take_rest_places();
+            }
         }
         // The result of a single run is printed right after this.
         let is_printed = self.args.output.format == ResultFormat::Human;
@@ -387,7 +391,7 @@ impl RunSession<'_> {
                 CampaignEnd { runs, interrupted: runs == 0 }
             }),
         };
-        self.print_processor_time(&loaded.scenario);
+        self.print_costs_and_rests(&loaded.scenario);
         if summary.failed == 0
             && !self.args.output.quiet
             && let Some(note) = crate::workload::describe_untried(&loaded.scenario)
@@ -423,15 +427,21 @@ impl RunSession<'_> {
         summary.add_worst_run(KeptRun::new(outcome, judgement, replay), &chronicle);
     }
 
-    /// Several scenarios may run at once, and their times cannot be told apart.
-    fn print_processor_time(&mut self, scenario: &Scenario) {
+    /// Several scenarios may run at once, and their sums cannot be told apart.
+    fn print_costs_and_rests(&mut self, scenario: &Scenario) {
         if self.is_alone
             && !self.args.output.quiet
             && let Some(system) = self.program.registry.find(&scenario.system)
             && let Some(time) = system.take_processor_time()
         {
+            let mut notes = vec![time.to_string()];
+            if self.args.verbose {
+                notes.extend(rest_places::describe(system.take_rest_places()));
+            }
             let io = &mut *self.output.io;
-            self.progress.line.suspend(|| io.print_note_line(&time.to_string()));
+            for note in notes {
+                self.progress.line.suspend(|| io.print_note_line(&note));
+            }
         }
     }
 

@@ -67,7 +67,7 @@ pub(super) const FIXED_FILES: &[FixedFile] = &[
     // The name of a kind stands on several lines of `/etc/hosts`.
     fixed("/etc/host.conf", Source::Text("multi on\n")),
     fixed("/etc/hostname", Source::Made(host_name)),
-    fixed("/etc/hosts", Source::Made(hosts)),
+    fixed(HOSTS_PATH, Source::Made(hosts)),
     fixed("/etc/localtime", Source::Link("/usr/share/zoneinfo/Etc/UTC")),
     fixed("/etc/machine-id", Source::Made(machine_id)),
     fixed("/etc/mtab", Source::Link("/proc/mounts")),
@@ -146,6 +146,7 @@ pub(super) const FIXED_FILES: &[FixedFile] = &[
     fixed("/var/run", Source::Link("/run")),
 ];
 
+const HOSTS_PATH: &str = "/etc/hosts";
 const NAME_SERVICES: &str = "passwd: files\ngroup: files\nhosts: files\nnetworks: files\nprotocols: files\nservices: files\n";
 
 impl FixedFile {
@@ -182,6 +183,9 @@ impl FixedFile {
 impl Kernel {
     pub(super) fn read_fixed_file(&mut self, index: usize) -> String {
         let file = &FIXED_FILES[index];
+        if file.path == HOSTS_PATH {
+            self.missed_names = self.unknown_names;
+        }
         match file.source {
             Source::RandomUuid => uuid(digest(&self.random_bytes(16))),
             _ => file.text(self),
@@ -197,7 +201,7 @@ fn host_name(kernel: &Kernel) -> String {
 fn hosts(kernel: &Kernel) -> String {
     let hosts = &kernel.net.hosts;
     let mut text = "127.0.0.1 localhost\n::1 ip6-localhost ip6-loopback\n".to_owned();
-    for node in hosts.all.iter() {
+    for node in hosts.all.difference(kernel.unknown_names).iter() {
         let mut names = Vec::new();
         for (kind, nodes) in &hosts.kinds {
             if let Some(position) = nodes.iter().position(|member| member == node) {

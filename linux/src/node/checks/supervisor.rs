@@ -1,7 +1,7 @@
 //! The check that watches all programs of a run. It sees only what has taken effect, so it also writes their logs.
 
 use super::recovery;
-use crate::node::life::facts::{Action, Fact};
+use crate::node::life::facts::{Action, Fact, describe_start};
 use crate::node::life::mixed::RunsPrograms;
 use crate::node::life::run::read_run;
 use crate::node::logs::{self, host_of};
@@ -59,6 +59,7 @@ impl Supervisor {
             Action::Printed(line) => logs::log_line(node, at, line),
             Action::Unfinished { bytes, .. } => logs::extend_unfinished_line(node, at, &bytes.0),
             Action::Notable(what) => log(what),
+            Action::BeganCommand { name } => log(&describe_start(name)),
             Action::LostChild { what, is_allowed } => {
                 log(what);
                 self.child_crash_count += 1;

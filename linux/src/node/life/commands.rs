@@ -100,7 +100,7 @@ impl Process {
             note_own_check();
         }
         with_run(|run| run.agenda.on_begin((self.node(), name)));
-        report(Action::Notable(format!("starts the command `{name}`")), cx);
+        report(Action::BeganCommand { name }, cx);
         Ok(())
     }
 

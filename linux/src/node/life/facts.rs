@@ -56,6 +56,9 @@ pub(crate) enum Action {
         what: String,
         is_allowed: bool,
     },
+    BeganCommand {
+        name: &'static str,
+    },
 }
 
 impl Action {
@@ -68,6 +71,7 @@ impl Action {
             Self::Notable(what) | Self::Failed(what) | Self::LostChild { what, .. } => {
                 Some(Activity::Undergoes(what.clone()))
             }
+            Self::BeganCommand { name } => Some(Activity::Undergoes(describe_start(name))),
             Self::Violated { name, .. } => Some(Activity::Undergoes(format!("violates `{name}`"))),
             &Self::ChangedRole { name, has_role } => Some(Activity::ChangesRole { name, has_role }),
             Self::Unfinished { .. }
@@ -77,6 +81,10 @@ impl Action {
             | Self::Called(_) => None,
         }
     }
+}
+
+pub(crate) fn describe_start(command: &str) -> String {
+    format!("starts the command `{command}`")
 }
 
 pub(crate) fn line_in<M: RunsPrograms>(fact: &M::Fact) -> Option<&Line> {
@@ -112,6 +120,7 @@ impl Debug for Fact {
             Action::Printed(line) => {
                 write!(f, "program prints `{}`", escaped(line.text(), MAX_SHOWN_CHARS))
             }
+            Action::BeganCommand { name } => write!(f, "program {}", describe_start(name)),
             Action::Violated { name, .. } => write!(f, "program violates `{name}`"),
             Action::Unfinished { .. }
             | Action::ChangedRole { .. }

@@ -276,12 +276,20 @@ impl Process {
         let preview = cx.preview();
         self.kernel.files.faults.are_possible = preview.has_disk_faults;
         self.kernel.follow_rests(preview.thread_rests);
+        self.kernel.rest_places = with_run(|run| run.rest_places.is_some()).then(Vec::new);
+        self.kernel.unknown_names = preview.unknown_names;
         self.kernel.run(&mut |question| cx.file_error(question.operation, &question.path));
         let rested = take(&mut self.kernel.rested);
         if rested > Span::ZERO {
             with_node(self.node(), |record| record.add_stall(self.kernel.elapsed, rested));
             // This counts as an effect of the fault.
             cx.has_fault(NamedKind::ThreadRests.class(), cx.me());
+        }
+        for place in self.kernel.rest_places.take().unwrap_or_default() {
+            with_run(|run| run.count_rest(place));
+        }
+        for node in take(&mut self.kernel.missed_names).iter() {
+            cx.has_fault(NamedKind::UnknownName.class(), ProcessId::main(node));
         }
         self.kernel.net.report_faults(cx);
         for output in take(&mut self.kernel.outputs) {

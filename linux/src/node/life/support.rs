@@ -20,8 +20,9 @@ use interregnum_sim::internal::NodeAtCalm;
 use interregnum_sim::scenario::{SeamTrigger, SocketFault};
 use interregnum_testkit::{Frontend, ProgramSupport, Simulation};
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::{io, panic, thread};
 
 /// That of a main thread.
@@ -40,6 +41,14 @@ pub(crate) fn with_support<M: RunsPrograms, F: Frontend<M>>(
 #[derive(Debug, Default)]
 struct Support {
     processor_time: Mutex<ProcessorTime>,
+    /// The sums over the runs of all threads, once they are wanted.
+    rest_places: Mutex<Option<BTreeMap<String, u64>>>,
+}
+
+impl Support {
+    fn rest_places(&self) -> MutexGuard<'_, Option<BTreeMap<String, u64>>> {
+        self.rest_places.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 impl<M: RunsPrograms> ProgramSupport<M> for Support {
@@ -69,6 +78,7 @@ impl<M: RunsPrograms> RealPrograms<M> for Support {
         if let Some(config) = M::as_config(config) {
             with_run(|run| run.introduce(node, &config.installation));
         }
+        with_run(|run| run.rest_places = self.rest_places().is_some().then(BTreeMap::new));
     }
 
     fn are_ready(&self) -> bool {
@@ -134,6 +144,8 @@ impl<M: RunsPrograms> RealPrograms<M> for Support {
             }
             Action::ChangedRole { name, has_role: true } => Some(SeamTrigger::role_begins(name)),
             Action::ChangedRole { name, has_role: false } => Some(SeamTrigger::role_ends(name)),
+            Action::BeganCommand { name } => Some(SeamTrigger::command_begins(name)),
+            Action::EndedCommand { name, .. } => Some(SeamTrigger::command_ends(name)),
             _ => None,
         }
     }
@@ -194,6 +206,15 @@ impl<M: RunsPrograms> RealPrograms<M> for Support {
         let usage = Usage::of_this_thread();
         let mut sum = self.processor_time.lock().unwrap_or_else(PoisonError::into_inner);
         with_run(|run| run.costs.add_run_to(&mut sum, usage));
+        if let Some(sums) = &mut *self.rest_places() {
+            for (place, count) in with_run(|run| run.rest_places.take()).unwrap_or_default() {
+                *sums.entry(place).or_default() += count;
+            }
+        }
+    }
+
+    fn take_rest_places(&self) -> BTreeMap<String, u64> {
+        self.rest_places().replace(BTreeMap::new()).unwrap_or_default()
     }
 
     fn take_processor_time(&self) -> ProcessorTime {
@@ -221,6 +242,10 @@ impl<M: Contains<Message>> OperatingSystem<M> for Linux {
 
     fn is_packet(&self, message: &M) -> bool {
         message.as_lower().is_some()
+    }
+
+    fn has_new_data(&self, message: &M) -> bool {
+        matches!(message.as_lower(), Some(Message::Ip(packet)) if packet.has_new_data())
     }
 
     fn kernels(&self) -> Option<&dyn Kernels<M>> {

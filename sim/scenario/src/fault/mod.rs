@@ -52,7 +52,7 @@ pub use network::{
 };
 pub use partition::{Partition, PartitionShape};
 pub use process::{Crash, Pause, PowerLoss};
-pub use seam::{START_SEAM, SYNC_SEAM, SeamSide, SeamTrigger, WRITE_SEAM, seams_with};
+pub use seam::{START_SEAM, SYNC_SEAM, SeamSide, SeamTarget, SeamTrigger, WRITE_SEAM, seams_with};
 pub use socket::SocketFault;
 
 use super::{Duration, Repetition, Target};
@@ -490,5 +490,7 @@ kinds! {
         thread_rests "thread-rests" ThreadRests(AffectedNodes) in Programs,
         /// A command of the user starts, such as a driver or the task of an operator.
         command "command" Command(CommandStart) in Commands,
+        /// The host names of stopped nodes do not resolve, as in Kubernetes.
+        unknown_name "unknown-name" UnknownName(AffectedNodes) in Programs,
     }
 }

@@ -1,6 +1,6 @@
 //! Seams: events in a process that a fault can wait for, such as a completed sync.
 
-use crate::Duration;
+use crate::{Duration, Target};
 use interregnum_core::Span;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -88,6 +88,9 @@ impl SeamTrigger {
 /// The seams of real programs that have a role or a text in their names.
 impl SeamTrigger {
     const PRINT_PREFIX: &str = "print:";
+    const SEND_PREFIX: &str = "send:";
+    const FAULT_END_PREFIX: &str = "fault-ends:";
+    const COMMAND_PREFIXES: [&str; 2] = ["command-begins:", "command-ends:"];
 
     /// Returns the seam at which a program has printed that it takes a role, such as `leader-begins`.
     #[must_use]
@@ -107,6 +110,55 @@ impl SeamTrigger {
         format!("{}{text}", Self::PRINT_PREFIX)
     }
 
+    /// Returns the seam at which a program sends data to a kind of nodes, to a host, or to `all`. Unlike [`Self::SEND`], it
+    /// ignores the packets that TCP sends by itself.
+    #[must_use]
+    pub fn send_to(receivers: &str) -> String {
+        format!("{}{receivers}", Self::SEND_PREFIX)
+    }
+
+    /// Returns the seam at which a command of the user begins.
+    #[must_use]
+    pub fn command_begins(name: &str) -> String {
+        format!("{}{name}", Self::COMMAND_PREFIXES[0])
+    }
+
+    /// Returns the seam at which a command of the user ends.
+    #[must_use]
+    pub fn command_ends(name: &str) -> String {
+        format!("{}{name}", Self::COMMAND_PREFIXES[1])
+    }
+
+    /// Returns the seam at which the fault with this number ends. The number is that of [`Target::Fault`].
+    #[must_use]
+    pub fn fault_ends(number: u32) -> String {
+        format!("{}{number}", Self::FAULT_END_PREFIX)
+    }
+
+    /// Undoes [`Self::fault_ends`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn awaited_fault(&self) -> Option<u32> {
+        self.seam.strip_prefix(Self::FAULT_END_PREFIX)?.parse().ok()
+    }
+
+    /// Undoes [`Self::send_to`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn awaited_receivers(&self) -> Option<Target> {
+        match self.seam.strip_prefix(Self::SEND_PREFIX)? {
+            "all" => Some(Target::All),
+            name => Some(name.into()),
+        }
+    }
+
+    /// Returns the name of the command whose beginning or end is awaited.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn awaited_command(&self) -> Option<&str> {
+        Self::COMMAND_PREFIXES.iter().find_map(|prefix| self.seam.strip_prefix(prefix))
+    }
+
     pub(crate) fn awaited_text(&self) -> Option<&str> {
         self.seam.strip_prefix(Self::PRINT_PREFIX)
     }
@@ -118,5 +170,33 @@ impl SeamTrigger {
             [Some(text), Some(line)] => line.contains(text),
             _ => awaited == reached,
         }
+    }
+}
+
+/// A real program that a fault hits because of its part in the seam. In a scenario, it has the form `{"seam": "node"}`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum SeamTarget {
+    /// The node that has reached the seam.
+    Node,
+    /// The node to which it has last sent data.
+    Peer,
+}
+
+impl SeamTarget {
+    pub(crate) const WORD: &str = "seam";
+
+    /// Returns `None` for any other target, and for one with a mistake.
+    #[must_use]
+    pub fn of(target: &Target) -> Option<Self> {
+        let Target::Asked(word, value) = target else { return None };
+        if word == Self::WORD { Self::deserialize(value).ok() } else { None }
+    }
+}
+
+impl From<SeamTarget> for Target {
+    fn from(target: SeamTarget) -> Self {
+        Self::Asked(SeamTarget::WORD.to_owned(), serde_json::json!(target))
     }
 }

@@ -9,6 +9,10 @@ use crate::{
 };
 use interregnum_core::Span;
 
+/// The forms of the seams of real programs that end in a name, for the list of known seams.
+const SEAMS_WITH_NAMES: [&str; 5] =
+    ["print:TEXT", "send:TARGET", "command-begins:NAME", "command-ends:NAME", "fault-ends:0"];
+
 /// The check of the object at `path` in a fault.
 pub(super) struct FaultFields<'c, 's> {
     pub(super) checker: &'c mut ScenarioChecker<'s>,
@@ -64,10 +68,11 @@ impl FaultFields<'_, '_> {
     }
 
     pub(super) fn check_trigger(&mut self, when: &SeamTrigger, fault: &Fault) {
-        let name = if when.awaited_text().is_some() { SeamTrigger::PRINT } else { &when.seam };
-        self.check_name("seam", "seam", name, |names| {
-            [seams_with(names.seams), vec![SeamTrigger::FIRST_START]].concat()
-        });
+        self.check_seam(when);
+        if when.awaited_fault().is_some() && (when.nth > 1 || fault.reached_by.is_some()) {
+            let help = Some("leave out `nth` and `reached_by`");
+            self.report("", "a fault ends only once, and on no particular node", help);
+        }
         if when.nth == 0 {
             self.report("nth", "found `0`, expected at least 1", None);
         }
@@ -84,9 +89,33 @@ impl FaultFields<'_, '_> {
         }
     }
 
+    fn check_seam(&mut self, when: &SeamTrigger) {
+        if self.checker.has_real_programs() {
+            if let Some(receivers) = when.awaited_receivers() {
+                return self.checker.check_target(&self.path_of("seam"), &receivers);
+            }
+            if let Some(number) = when.awaited_fault() {
+                return self.checker.check_fault_number(&self.path_of("seam"), number);
+            }
+            // Only the deployment knows the commands, so a later check looks at the name.
+            if when.awaited_command().is_some() {
+                return;
+            }
+        }
+        let name = if when.awaited_text().is_some() { SeamTrigger::PRINT } else { &when.seam };
+        self.check_name("seam", "seam", name, |names| {
+            let mut seams = seams_with(names.seams);
+            seams.push(SeamTrigger::FIRST_START);
+            if names.seams.contains(&SeamTrigger::PRINT) {
+                seams.extend(SEAMS_WITH_NAMES);
+            }
+            seams
+        });
+    }
+
     /// Checks a named kind. A file that gives it in its carrier can set fields which the kind does not have.
     fn check_named(&mut self, kind: NamedKind, ratio: Option<Ratio>, has_peer: bool) {
-        use NamedKind::{NewAddress, NoDescriptors, SignalTerm, ThreadRests};
+        use NamedKind::{NewAddress, NoDescriptors, SignalTerm, ThreadRests, UnknownName};
         self.checker.check_named_kind(&self.path_of("only.class"), kind);
         if kind == ThreadRests && ratio != Some(Ratio::ONE) {
             self.report("ratio", "the seed chooses the places of rests", Some("use `100%`"));
@@ -94,7 +123,11 @@ impl FaultFields<'_, '_> {
         if kind == SignalTerm && ratio != Some(Ratio::ONE) {
             self.report("ratio", "each target gets the signal", Some("use `100%`"));
         }
-        if has_peer && [SignalTerm, ThreadRests, NewAddress, NoDescriptors].contains(&kind) {
+        if kind == UnknownName && ratio != Some(Ratio::ONE) {
+            self.report("ratio", "each stopped target loses its names", Some("use `100%`"));
+        }
+        let hits_node = [SignalTerm, ThreadRests, UnknownName, NewAddress, NoDescriptors];
+        if has_peer && hits_node.contains(&kind) {
             self.report("only.peer", "this fault hits a node, not a link", Some("leave it out"));
         }
     }

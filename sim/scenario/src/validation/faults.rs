@@ -5,8 +5,14 @@ use super::fault_fields::FaultFields;
 use crate::fault::describe_several_kinds;
 use crate::located_mistake::suggest_name;
 use crate::target::{CLIENT, split_role_and_part};
-use crate::{Duration, Fault, NamedKind, Target};
+use crate::{Duration, Fault, NamedKind, SeamTarget, Target};
 use interregnum_core::Span;
+use serde::Deserialize as _;
+
+fn aims_at_seam(fault: &Fault) -> bool {
+    let plain = fault.without_file_target();
+    plain.targets().into_iter().any(|target| SeamTarget::of(target).is_some())
+}
 
 impl ScenarioChecker<'_> {
     /// Checks one fault. `path` is its JSON path.
@@ -33,6 +39,10 @@ impl ScenarioChecker<'_> {
                 let help = "add `when`, or leave it out";
                 self.add_with_help(&path, "there is no seam to reach", help);
             }
+        }
+        if fault.reached_by.is_none() && self.has_real_programs() && aims_at_seam(fault) {
+            let help = "add `when` with `reached_by`";
+            self.add_with_help(path, "its target is a node at a seam, but it watches none", help);
         }
         if let Some(Duration(per_message)) = fault.per_message {
             let path = format!("{path}.per_message");
@@ -173,6 +183,13 @@ impl ScenarioChecker<'_> {
             let help = "it must be the whole `target` of a fault of disks or processes";
             return self.add_with_help(path, format!("`{word}` is not possible here"), help);
         }
+        if word == SeamTarget::WORD && self.has_real_programs() {
+            if SeamTarget::deserialize(argument).is_err() {
+                let message = format!("found `{argument}`, expected `node` or `peer`");
+                self.add(&format!("{path}.{word}"), message, None);
+            }
+            return;
+        }
         self.check_role(path, word, false);
         self.asked.push((format!("{path}.{word}"), word.to_owned(), argument.clone()));
     }
@@ -197,7 +214,7 @@ impl ScenarioChecker<'_> {
 
     /// Reports an unknown fault. If the file's faults were chosen by a seed, the target may be a fault that has since
     /// been removed.
-    fn check_fault_number(&mut self, path: &str, number: u32) {
+    pub(super) fn check_fault_number(&mut self, path: &str, number: u32) {
         let faults = &self.scenario.faults;
         let is_listed = usize::try_from(number).is_ok_and(|number| number < faults.len());
         if !is_listed && faults.iter().all(|fault| fault.dice.is_none()) {

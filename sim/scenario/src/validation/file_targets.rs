@@ -11,10 +11,14 @@ use serde_json::{Map, Value};
 const RECORD_KINDS: [&str; 3] = ["data", "length", "names"];
 
 impl ScenarioChecker<'_> {
-    /// Returns true if the target concerns the files of real programs. Only systems with those can send `SIGTERM`.
+    /// Only systems with real programs can send `SIGTERM`.
+    pub(super) fn has_real_programs(&self) -> bool {
+        self.names.is_some_and(|names| names.message_classes.contains(&Fault::SIGTERM))
+    }
+
     pub(super) fn is_file_target(&self, target: &Target) -> bool {
         matches!(target, Target::Asked(word, _) if word == FileTarget::WORD)
-            && self.names.is_some_and(|names| names.message_classes.contains(&Fault::SIGTERM))
+            && self.has_real_programs()
     }
 
     /// Checks the own target of a fault. `path` leads to that target.

@@ -63,6 +63,9 @@ fn describe_named(kind: NamedKind) -> Option<&'static str> {
         (_, NamedKind::ThreadRests) => {
             "no thread reached a chosen place; only nodes with several threads or processes have rests"
         }
+        (_, NamedKind::UnknownName) => {
+            "no program read the host names while its target was stopped"
+        }
         (FaultFamily::Programs, _) => "no real program of its target was running",
         (FaultFamily::Store, _) => "it hit no request to which it applies",
         (_, NamedKind::TcpReset) => "it hit no packet of an open connection with another node",

@@ -31,18 +31,19 @@ use crate::cluster::clock::TrueTime;
 use crate::cluster::event::Event;
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::cluster::{
-    ANY_WRITE, Interruption, Miss, ReachedSeam, Scheduler as _, SeamWatch, single_links,
+    ANY_WRITE, DATA_SENT, Interruption, Miss, ReachedSeam, Scheduler as _, SeamWatch, single_links,
 };
 use crate::run::plan::{FaultAction, PlannedFault};
 use crate::run::timeline::ScheduledEvent;
 use crate::scenario::{
-    ChaosKind, Fault, FaultKind, Members, PathPattern, START_SEAM, SeamTrigger, Target, WRITE_SEAM,
+    ChaosKind, Fault, FaultKind, Members, PathPattern, START_SEAM, SeamSide, SeamTrigger, Target,
+    WRITE_SEAM,
 };
 use crate::system::System;
 use effects::Onset;
 use interregnum_core::{NodeSet, Span};
 use std::sync::Arc;
-use targets::ResolvedTarget;
+use targets::{NodesAtSeam, ResolvedTarget};
 
 /// The state of a planned fault.
 #[derive(Debug, Default)]
@@ -53,6 +54,8 @@ pub(super) struct FaultState {
     pub(super) watches_no_process: bool,
     /// True if the fault was due in a time without faults, for which a program had asked.
     pub(super) fell_into_break: bool,
+    /// The id of the fault for whose end this one waits.
+    pub(super) awaited_fault: Option<u32>,
     /// True while the fault is in effect.
     pub(super) is_active: bool,
     /// The time at which the fault last began and found a target.
@@ -168,6 +171,12 @@ impl<S: System> Run<'_, S> {
             operator.waiting_faults.insert(fault_index, when.nth);
             return;
         }
+        if self.profile.has_output_seams
+            && let Some(id) = when.awaited_fault()
+        {
+            self.fault_states[fault_index as usize].awaited_fault = Some(id);
+            return;
+        }
         let kind = fault.fault_kind();
         let interruption =
             if fault.reached_by.is_none() { kind.and_then(interruption_by) } else { None };
@@ -178,6 +187,7 @@ impl<S: System> Run<'_, S> {
             }
             _ => self.view().resolve(fault.reached_by.as_ref().unwrap_or(&Target::All), &mut rng),
         };
+        let receivers = self.view().receivers_awaited_by(when, &mut rng);
         let state = &mut self.fault_states[fault_index as usize];
         state.rng = Some(rng);
         state.has_no_target = watched.is_empty();
@@ -188,6 +198,8 @@ impl<S: System> Run<'_, S> {
             ANY_WRITE
         } else if self.view().awaits_first_start(fault) {
             START_SEAM
+        } else if receivers.is_some() {
+            DATA_SENT
         } else {
             &when.seam
         };
@@ -198,6 +210,7 @@ impl<S: System> Run<'_, S> {
             remaining_count: when.nth,
             process_indices: watched.process_indices,
             files: pattern_of(fault),
+            receivers,
             interruption,
             after_effects: after_effects.and_then(|count| usize::try_from(count).ok()),
         });
@@ -218,7 +231,10 @@ impl<S: System> Run<'_, S> {
             }
             self.record_start(fault_index, &process);
         } else {
+            let process = self.cluster.process_at(process_index);
+            self.at_seam = Some(NodesAtSeam { node: process.id.node, peer: process.last_receiver });
             self.trigger(fault_index);
+            self.at_seam = None;
         }
     }
 
@@ -232,6 +248,7 @@ impl<S: System> Run<'_, S> {
             operator.waiting_faults.remove(&fault_index);
         }
         let state = &mut self.fault_states[fault_index as usize];
+        state.awaited_fault = None;
         // A fault that waited for a seam may have begun just before its waiting time ended. Then its own end is still
         // to come.
         let is_over = state.ends_at.is_some_and(|ends| ends <= now);
@@ -239,6 +256,7 @@ impl<S: System> Run<'_, S> {
             return;
         }
         let affected = state.affected.clone();
+        self.begin_sequels(fault_index, SeamSide::Before);
         self.record_end(fault_index);
         self.cluster.network.remove_cut(fault_index);
         self.show_links();
@@ -261,6 +279,23 @@ impl<S: System> Run<'_, S> {
             self.cluster.release(process_index, fault_index, &mut self.timeline);
         }
         self.end_disk_fault(fault_index, affected.nodes);
+        self.begin_sequels(fault_index, SeamSide::After);
+    }
+
+    /// Begins the faults that wait for this side of the end of a fault. A break between faults ends them all, and begins none.
+    fn begin_sequels(&mut self, ended_index: u32, side: SeamSide) {
+        if !self.profile.has_output_seams || self.timeline.time() < self.fault_break_ends_at {
+            return;
+        }
+        let id = self.plan.faults[ended_index as usize].id;
+        for fault_index in self.view().order_of_faults() {
+            let state = &mut self.fault_states[fault_index as usize];
+            let when = self.plan.faults[fault_index as usize].fault.when.as_ref();
+            if state.awaited_fault == Some(id) && when.is_some_and(|when| when.side == side) {
+                state.awaited_fault = None;
+                self.trigger(fault_index);
+            }
+        }
     }
 }
 
@@ -271,6 +306,13 @@ impl RunView<'_> {
             && fault.when.as_ref().is_some_and(|when| when.seam == SeamTrigger::FIRST_START)
             && !self.system.seams().contains(&SeamTrigger::FIRST_START)
             && !self.system.profile().waits_until_ready
+    }
+
+    fn receivers_awaited_by(&self, when: &SeamTrigger, rng: &mut SeededRng) -> Option<NodeSet> {
+        if !self.system.profile().has_output_seams {
+            return None;
+        }
+        Some(self.resolve(&when.awaited_receivers()?, rng).nodes)
     }
 
     fn awaits_change(&self, fault: &Fault) -> bool {

@@ -8,7 +8,7 @@ use crate::cluster::rng::SeededRng;
 use crate::run::plan::random_nodes;
 use crate::run::timeline::LinkEnds;
 use crate::run::view::RunView;
-use crate::scenario::{FileTarget, Target, split_role_and_part};
+use crate::scenario::{FileTarget, SeamTarget, Target, split_role_and_part};
 use crate::system::NodeKind;
 use interregnum_core::{NodeId, NodeSet, ProcessId};
 
@@ -35,6 +35,13 @@ impl ResolvedTarget {
     }
 }
 
+/// The nodes that a [`SeamTarget`] means.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::run) struct NodesAtSeam {
+    pub(super) node: NodeId,
+    pub(super) peer: Option<NodeId>,
+}
+
 impl RunView<'_> {
     /// Returns the processes and nodes that `target` refers to at this moment.
     pub(in crate::run) fn resolve(&self, target: &Target, rng: &mut SeededRng) -> ResolvedTarget {
@@ -58,6 +65,16 @@ impl RunView<'_> {
             && let Some(files) = FileTarget::of(target)
         {
             return self.resolve_excluding(&files.on, excluded, rng);
+        }
+        if self.system.profile().has_output_seams
+            && let Some(part) = SeamTarget::of(target)
+        {
+            let node = match self.at_seam {
+                Some(nodes) if part == SeamTarget::Peer => nodes.peer,
+                Some(nodes) => Some(nodes.node),
+                None => None,
+            };
+            return self.whole_nodes(NodeSet::from_iter(node));
         }
         let members = self.members();
         let candidates = members.difference(excluded.nodes);

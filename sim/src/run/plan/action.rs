@@ -14,7 +14,7 @@ pub(crate) enum FaultAction {
     Command(String),
     Sigterm,
     ThreadRests,
-    /// A fault of sockets, with the share of its chances that it hits. The machine asks for it, and carries it out.
+    /// A fault of sockets or of host names, with the share of its chances that it hits. The machine asks for it, and carries it out.
     Socket(Ratio),
     /// The same for a fault of the object store.
     Store(Ratio),
@@ -36,7 +36,7 @@ impl FaultAction {
             (NamedKind::ThreadRests, _) => Self::ThreadRests,
             (NamedKind::OldReplies, _) => Self::OldReplies(ratio),
             (NamedKind::WithheldReplies, _) => Self::WithheldReplies,
-            (_, FaultFamily::Sockets) => Self::Socket(ratio),
+            (NamedKind::UnknownName, _) | (_, FaultFamily::Sockets) => Self::Socket(ratio),
             (_, FaultFamily::Store) => Self::Store(ratio),
             _ => unreachable!("`{}` needs a variant of `FaultAction`", kind.name()),
         }

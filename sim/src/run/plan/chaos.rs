@@ -1,9 +1,11 @@
 //! Generates random faults. Two seeds in three get episodes, and few other faults. The others get many independent faults.
 //! For those, each seed chooses which kinds occur, how often, for how long and how strong they are (swarm testing).
-//! They find the bugs that no episode foresees. With shared disks, only one seed in three gets episodes. With three or more
-//! real servers, five in six do.
+//! They find the bugs that no episode foresees. With shared disks, only one seed in three gets episodes.
+//!
+//! Real programs get composed episodes in most seeds, because they hardly work among many independent faults.
 
 use super::cluster_info::ClusterInfo;
+use super::episodes::composed::Composer;
 use super::fault_generator::FaultGenerator;
 use super::kind_options::{is_left_to_episodes, is_untolerated};
 use super::slow_period::SlowPeriod;
@@ -54,55 +56,46 @@ pub(super) fn random_faults(
         let nodes = if nodes.is_empty() { "none".to_owned() } else { nodes.to_string() };
         generated.options.push(("disks that may be lost for good".to_owned(), nodes));
     }
-    if let Some(time) = cluster.failover_time {
+    if let Some(time) = cluster.survey.failover_time {
         generated.options.push(("time of a failover".to_owned(), time.to_string()));
     }
-    // Episodes need partitions and restarts, and do not try to exceed the limits.
-    let suits_episodes = chaos.limits == ChaosLimits::Tolerated
-        && cluster.node_count > 1
-        && cluster.allows(ChaosKind::Partition)
-        && cluster.allows(ChaosKind::Crash);
-    // They also look for the quorums among computers, so they find less where shared disks form them.
-    let dense_share = match cluster.has_shared_disks {
-        true => 2 * THIRD_PPM,
-        false if cluster.servers.len() >= 3 => cluster.odds.dense_ppm,
-        false => THIRD_PPM,
-    };
-    let is_dense = plan_rng.chance(Ratio::ppm(dense_share)) || !suits_episodes;
-    let kinds_on = choose_kinds(cluster, is_dense, &mut plan_rng);
-    for &kind in &cluster.kinds {
-        if kinds_on.contains(&kind) {
-            generated.add_kind(kind, chaos, cluster, seed);
-        } else if is_dense {
-            generated.options.push((kind.name().to_owned(), "off".to_owned()));
-        }
+    // Episodes do not try to exceed the limits.
+    let suits_episodes = chaos.limits == ChaosLimits::Tolerated && cluster.suits_episodes();
+    let mut composer = None;
+    if cluster.odds.composes_episodes {
+        composer = Some(Composer::new(cluster, SeededRng::new(seed, RandomSource::COMPOSED)));
     }
-    if (plan_rng.chance(Ratio::ppm(THIRD_PPM)) || !is_dense)
-        && let Some((faults, description)) =
-            episodes::random_faults(cluster, SeededRng::new(seed, RandomSource::Starts))
+    let mut is_composed = false;
+    if let Some(composer) = &mut composer
+        && suits_episodes
+        && cluster.has_only_programs
+        && plan_rng.chance(composed_share(cluster))
     {
-        generated.options.push(("episodes".to_owned(), description));
+        let (faults, description) = composer.fill_run();
         generated.faults.extend(faults);
+        generated.options.push(("composed episodes".to_owned(), description));
+        is_composed = true;
+    } else {
+        generated.add_written_faults(chaos, cluster, suits_episodes, seed, &mut plan_rng);
     }
-    let file_rng = SeededRng::new(seed, RandomSource::FILE_FAULTS);
-    let aimed_at_files = episodes::files::random_faults(cluster, file_rng);
-    if cluster.node_count == 1 && !aimed_at_files.is_empty() && plan_rng.chance(Ratio::ppm(500_000))
-    {
-        // Independent faults keep a single program from working for much of its run.
-        generated.faults.clear();
-        generated.untolerated_kinds.clear();
-        generated.options = vec![("faults".to_owned(), "only those that aim at files".to_owned())];
-    }
-    generated.faults.extend(aimed_at_files);
     let service_rng = SeededRng::new(seed, RandomSource::NAMED_FAULTS);
     generated.faults.extend(episodes::services::random_faults(cluster, service_rng));
-    if cluster.allows(ChaosKind::HungDisk) && plan_rng.chance(Ratio::ppm(250_000)) {
+    if !is_composed && cluster.allows(ChaosKind::HungDisk) && plan_rng.chance(Ratio::ppm(250_000)) {
         generated.add_hung_disks(cluster, seed);
     }
-    if cluster.allows_named(NamedKind::ThreadRests) {
-        generated.add_rests(cluster, seed);
+    let mut rests_rng = SeededRng::new(seed, RandomSource::RESTS);
+    let rests = choose_rests(cluster, &mut rests_rng);
+    if rests == Rests::AlmostAlone {
+        generated.faults.retain(|_| rests_rng.chance(Ratio::ppm(100_000)));
+        generated.options.push(("faults beside rests".to_owned(), "only a tenth".to_owned()));
+    } else if let Some(composer) = composer {
+        let further = composer.add_further_kinds(&generated.faults);
+        generated.faults.extend(further);
     }
-    if cluster.may_spare_clients {
+    if rests != Rests::None {
+        generated.faults.extend(episodes::programs::random_rests(cluster, rests_rng));
+    }
+    if cluster.may_spare_clients && !is_composed {
         generated.spare_clients(cluster, seed);
     }
     if cluster.random_changes > 0 {
@@ -131,6 +124,34 @@ pub(super) fn random_faults(
     generated
 }
 
+/// Returns the share of the runs of real programs that get composed episodes. Written ones aim at quorums and at the files of a
+/// single server, so other applications hardly need them.
+fn composed_share(cluster: &ClusterInfo<'_>) -> Ratio {
+    let has_written = cluster.has_replicas() || cluster.servers.len() == 1;
+    Ratio::ppm(if has_written { 600_000 } else { 900_000 })
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Rests {
+    None,
+    AmongOtherFaults,
+    /// A race needs a cluster that works, so the run loses most other faults.
+    AlmostAlone,
+}
+
+/// Two runs in three get rests of threads.
+fn choose_rests(cluster: &ClusterInfo<'_>, rng: &mut SeededRng) -> Rests {
+    if !cluster.allows_named(NamedKind::ThreadRests)
+        || (!cluster.kinds.is_empty() && rng.chance(Ratio::ppm(THIRD_PPM)))
+    {
+        Rests::None
+    } else if cluster.suits_episodes() && rng.chance(Ratio::ppm(300_000)) {
+        Rests::AlmostAlone
+    } else {
+        Rests::AmongOtherFaults
+    }
+}
+
 /// Chooses the kinds of independent faults.
 ///
 /// In a dense run each kind is on in half of the seeds, because faults of one kind can hide the bugs that another kind would
@@ -151,6 +172,51 @@ fn choose_kinds(cluster: &ClusterInfo<'_>, is_dense: bool, rng: &mut SeededRng) 
 }
 
 impl RandomFaults {
+    /// Adds independent faults, written episodes, or both.
+    fn add_written_faults(
+        &mut self,
+        chaos: &Chaos,
+        cluster: &ClusterInfo<'_>,
+        mut suits_episodes: bool,
+        seed: u64,
+        rng: &mut SeededRng,
+    ) {
+        let mut dense_share = THIRD_PPM;
+        if cluster.has_shared_disks {
+            // Episodes look for the quorums among computers, so they find less where shared disks form them.
+            dense_share = 2 * THIRD_PPM;
+        } else if cluster.odds.composes_episodes && cluster.has_only_programs {
+            dense_share = THIRD_PPM / 2;
+            suits_episodes &= cluster.servers.len() >= 3;
+        }
+        let is_dense = rng.chance(Ratio::ppm(dense_share)) || !suits_episodes;
+        let kinds_on = choose_kinds(cluster, is_dense, rng);
+        for &kind in &cluster.kinds {
+            if kinds_on.contains(&kind) {
+                self.add_kind(kind, chaos, cluster, seed);
+            } else if is_dense {
+                self.options.push((kind.name().to_owned(), "off".to_owned()));
+            }
+        }
+        if (rng.chance(Ratio::ppm(THIRD_PPM)) || !is_dense)
+            && let Some((faults, description)) =
+                episodes::random_faults(cluster, SeededRng::new(seed, RandomSource::Starts))
+        {
+            self.options.push(("episodes".to_owned(), description));
+            self.faults.extend(faults);
+        }
+        let file_rng = SeededRng::new(seed, RandomSource::FILE_FAULTS);
+        let aimed_at_files = episodes::files::random_faults(cluster, file_rng);
+        let may_be_alone = cluster.node_count == 1 || cluster.suits_episodes();
+        if may_be_alone && !aimed_at_files.is_empty() && rng.chance(Ratio::ppm(500_000)) {
+            // Independent faults keep a single program from working for much of its run.
+            self.faults.clear();
+            self.untolerated_kinds.clear();
+            self.options = vec![("faults".to_owned(), "only those that aim at files".to_owned())];
+        }
+        self.faults.extend(aimed_at_files);
+    }
+
     /// Chooses the options of one kind of independent faults, and then the faults.
     fn add_kind(&mut self, kind: ChaosKind, chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64) {
         let generator = FaultGenerator::new(kind, chaos, cluster, seed);
@@ -177,19 +243,6 @@ impl RandomFaults {
         self.changes = changes;
     }
 
-    /// Adds rests of threads to two runs in three. A race needs a cluster that works, so some of these runs lose most other faults.
-    fn add_rests(&mut self, cluster: &ClusterInfo<'_>, seed: u64) {
-        let mut rng = SeededRng::new(seed, RandomSource::RESTS);
-        if !cluster.kinds.is_empty() && rng.chance(Ratio::ppm(THIRD_PPM)) {
-            return;
-        }
-        if cluster.servers.len() > 1 && rng.chance(Ratio::ppm(450_000)) {
-            self.faults.retain(|_| rng.chance(Ratio::ppm(100_000)));
-            self.options.push(("faults beside rests".to_owned(), "only a tenth".to_owned()));
-        }
-        self.faults.extend(episodes::programs::random_rests(cluster, rng));
-    }
-
     fn spare_clients(&mut self, cluster: &ClusterInfo<'_>, seed: u64) {
         let mut rng = SeededRng::new(seed, RandomSource::SPARED_CLIENTS);
         // Beside a single server, the client may be the subject of the test, such as an embedded database.
@@ -210,7 +263,7 @@ impl RandomFaults {
         }
         let delay = rng.between(length.mul_div_floor(1, 20), length.mul_div_floor(1, 8));
         // The first election may need several rounds.
-        let elections = cluster.failover_time.map_or(Span::ZERO, |time| time.times(3));
+        let elections = cluster.survey.failover_time.map_or(Span::ZERO, |time| time.times(3));
         let delay = delay.max(elections.min(length.mul_div_floor(1, 8)));
         self.faults.retain_mut(|fault| {
             // Faults that wait from the beginning may aim at a first start. But the first leader must get its time.

@@ -3,6 +3,7 @@
 use super::damage_budget::DamageBudget;
 use crate::cluster::rng::SeededRng;
 use crate::run::configured_system::ConfiguredSystem;
+use crate::run::survey::Survey;
 use crate::scenario::{
     AnyKind, Chaos, ChaosKind, ChaosLimits, ChaosSettings, Fault, Members, MessageFilter, Mistake,
     NamedKind, START_SEAM, SeamTrigger, Target, seams_with,
@@ -21,6 +22,8 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) member_count: u8,
     /// Those nodes, by their kinds.
     pub(super) node_kinds: Vec<NodeSet>,
+    /// The kinds that the system names, including its services.
+    pub(super) named_kinds: Vec<NodeKind>,
     pub(super) has_shared_disks: bool,
     pub(super) has_calls: bool,
     /// The number of clients that faults can name.
@@ -31,8 +34,7 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) chaos_length: Span,
     /// The mean time of a message, a sync and the reply.
     pub(super) round_trip: Span,
-    /// The time that real servers have needed to replace a silent leader, if a trial has shown it.
-    pub(super) failover_time: Option<Span>,
+    pub(super) survey: &'s Survey,
     pub(super) groups: &'s BTreeMap<String, Vec<u8>>,
     /// The roles that a fault can target, such as `leader`.
     pub(super) roles: Vec<&'static str>,
@@ -46,6 +48,8 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) has_exact_kinds: bool,
     /// The nodes that run real programs, without those of clients and of commands.
     pub(super) servers: NodeSet,
+    /// True if no node runs a state machine or a tokio program.
+    pub(super) has_only_programs: bool,
     pub(super) odds: &'static PlanOdds,
     /// True if the clients are programs, and the workload does not test their death.
     pub(super) may_spare_clients: bool,
@@ -160,7 +164,7 @@ impl<'s> ClusterInfo<'s> {
             kinds: ChaosKind::ALL.iter().copied().filter(is_allowed).collect(),
             chaos_length: chaos.lasts.0,
             round_trip: round_trip.max(Span::micros(100)),
-            failover_time: None,
+            survey: Survey::EMPTY,
             groups: &scenario.cluster.groups,
             roles: roles.iter().copied().filter(is_role).collect(),
             message_classes: classes.iter().copied().filter(is_of_messages).collect(),
@@ -168,6 +172,7 @@ impl<'s> ClusterInfo<'s> {
             requested_kinds,
             has_exact_kinds,
             servers,
+            has_only_programs: system.program_nodes().len() >= scenario.cluster.nodes.into(),
             odds,
             commands,
             may_spare_clients: system.may_spare_clients(),
@@ -180,6 +185,7 @@ impl<'s> ClusterInfo<'s> {
             stable_period_length: has_periods.then(|| system.calm_bound().times(2)),
             may_have_slow_period,
             random_changes: members.random,
+            named_kinds: kinds.clone(),
         }
     }
 
@@ -195,6 +201,17 @@ impl<'s> ClusterInfo<'s> {
             return None;
         }
         rng.choose(&Vec::from_iter(self.servers.iter())).map(|node| node.0)
+    }
+
+    /// Episodes need several nodes, partitions and restarts.
+    pub(super) fn suits_episodes(&self) -> bool {
+        self.node_count > 1 && self.allows(ChaosKind::Partition) && self.allows(ChaosKind::Crash)
+    }
+
+    /// Returns true if some real servers probably keep copies of the same data, and form quorums.
+    pub(super) fn has_replicas(&self) -> bool {
+        let is_replicated = |nodes: &NodeSet| nodes.intersection(self.servers).len() >= 3;
+        self.node_kinds.iter().any(is_replicated)
     }
 
     pub(super) fn allows(&self, kind: ChaosKind) -> bool {
@@ -253,9 +270,13 @@ pub(crate) fn unusable_kinds(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
             );
             let help = "leave it out, or add `\"limits\": \"beyond\"`";
             warnings.push(Mistake::new(path, message).with_help(help));
-        } else if *kind == AnyKind::NewAddress && !has_restarts {
-            let message =
-                "`new-address` acts at restarts, but no fault such as `crash` restarts a node";
+        } else if let Some(kind @ (NamedKind::NewAddress | NamedKind::UnknownName)) = kind.named()
+            && !has_restarts
+        {
+            let message = format!(
+                "`{}` acts at restarts, but no fault such as `crash` restarts a node",
+                kind.name()
+            );
             warnings.push(Mistake::new(path, message).with_help("add `crash` to the list"));
         }
     }

@@ -45,6 +45,7 @@ use crate::check::{Property, PropertyKind};
 use crate::cluster::clock::{Clock, ClockChange, EPOCH, TrueTime};
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::run::configured_system::ConfiguredSystem;
+use crate::run::survey::Survey;
 use crate::scenario::{
     Chaos, ChaosKind, ChaosLimits, ChaosSettings, Clocks, Duration, Expectation, ExpectedResult,
     Fault, FaultFamily, MemberChange, Members, Network, Partition, Ratio, Scenario, Target,
@@ -119,7 +120,7 @@ impl Plan {
     pub(crate) fn draw(
         system: &dyn ConfiguredSystem,
         counts: (u8, u32),
-        failover_time: Option<Span>,
+        survey: &Survey,
         seed: u64,
     ) -> Self {
         let tolerance = system.common_tolerance();
@@ -142,7 +143,7 @@ impl Plan {
         });
         let generated = scenario.chaos.as_ref().or(only_changes.as_ref()).map(|chaos| {
             let mut cluster = ClusterInfo::new(system, chaos, counts, tolerance, &budget);
-            cluster.failover_time = failover_time;
+            cluster.survey = survey;
             chaos::random_faults(system, chaos, &cluster, seed)
         });
         let mut generated = generated.unwrap_or_default();
@@ -215,6 +216,8 @@ impl Plan {
         for (mut fault, id) in random_faults.into_iter().zip(to_u32(scenario.fault_count())..) {
             let is_damage = fault.chaos_kind().is_some_and(damages_records);
             fault.limits = if is_damage { limits } else { None };
+            // A fault to which others refer has its id already.
+            let id = fault.dice.take().unwrap_or(id);
             faults.push(PlannedFault::new(*fault, id));
         }
         let next_id = to_u32(faults.len() - scenario.faults.len() + scenario.fault_count());

@@ -9,6 +9,7 @@ use super::{FaultTargets, InjectedFault, RecordedCluster};
 use crate::run::Run;
 use crate::run::monitor::NoMonitor;
 use crate::run::observers::Observers;
+use crate::run::survey::Survey;
 use crate::scenario::join_mistakes;
 use crate::system::{Setup, System};
 use interregnum_core::encoded::EncodableMachine;
@@ -49,7 +50,7 @@ pub(crate) fn follow<S: System<Process: EncodableMachine>>(
     seed: u64,
     act: &mut dyn FnMut(&mut dyn FollowedCluster),
 ) -> Result<(), String> {
-    let run = Run::new(system, setup, None, seed, None, &NoMonitor);
+    let run = Run::new(system, setup, Survey::EMPTY, seed, None, &NoMonitor);
     let mut run = run.map_err(|mistakes| join_mistakes(&mistakes))?;
     // Nothing is judged here.
     run.timeline.observers = Observers::new(Vec::new(), None);

@@ -23,6 +23,7 @@ use super::Run;
 use crate::check::PropertyKind;
 use crate::run::monitor::{Cancelled, Monitor};
 use crate::run::outcome::{Observed, Outcome};
+use crate::run::survey::Survey;
 use crate::run::trace::Recorder;
 use crate::system::{Setup, System};
 use execution::{Arrivals, Rerun, further_arrivals};
@@ -83,7 +84,7 @@ pub(crate) fn rerun<'r, S: System<Process: EncodableMachine>>(
     recorder: Option<&'r mut dyn Recorder>,
     monitor: &'r dyn Monitor,
 ) -> Result<Outcome, Cancelled> {
-    match Run::new(system, setup, None, recorded.seed, recorder, monitor) {
+    match Run::new(system, setup, Survey::EMPTY, recorded.seed, recorder, monitor) {
         Ok(run) => run.run_with(|run| {
             let observed = execute(run, recorded);
             forget_missed_liveness(run);

@@ -29,6 +29,7 @@ use nodes::{NodeRecord, Nodes};
 use recovery::Recovery;
 use start_order::StartOrder;
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 
 thread_local! {
     /// Each run has a thread of its own.
@@ -44,10 +45,20 @@ pub(crate) struct Run {
     pub(crate) history: History,
     /// The failed commands whose nodes have stopped while their last lines were awaited, each with its description.
     pub(crate) unreported_failures: Vec<(NodeId, &'static str, String)>,
+    /// The number of rests at each place, if the user wants to see them.
+    pub(crate) rest_places: Option<BTreeMap<String, u64>>,
     order: StartOrder,
     exemptions: ExemptionState,
     /// The time of the latest step or fault, or of the end of the run.
     now: Span,
+}
+
+impl Run {
+    pub(super) fn count_rest(&mut self, place: String) {
+        if let Some(places) = &mut self.rest_places {
+            *places.entry(place).or_default() += 1;
+        }
+    }
 }
 
 pub(super) fn with_run<T>(work: impl FnOnce(&mut Run) -> T) -> T {

@@ -67,41 +67,6 @@ pub(super) fn stale_leader(script: &mut Script<'_>) {
     script.wait(away);
 }
 
-/// Several leaders in a row are hit just after they have won. Each leaves a term with entries that few others have.
-pub(super) fn short_terms(script: &mut Script<'_>) {
-    let Some(role) = script.rng.choose(&script.cluster.roles) else { return };
-    let seam = SeamTrigger::role_begins(role);
-    let won = (SeamSide::After, seam.as_str());
-    let within = script.election() + script.long();
-    let first = depose(script, holder_of(role));
-    let length = script.election();
-    script.add(first, length);
-    let form = script.up_to(4);
-    for nth in 1..=script.up_to(if form == 1 { 4 } else { 2 }) {
-        if form == 1 {
-            let stop = script.stop(script.programs());
-            let down = script.any_time();
-            script.add(when(stop, won, nth, within), down);
-            continue;
-        }
-        for node in script.cluster.servers.iter() {
-            let length = if form == 2 { script.short().times(2) } else { script.election() };
-            let [half, _] = script.halves(node.0);
-            let fault = match form {
-                // The new leader serves clients before any peer has answered it.
-                2 => only(Fault::clog(node.0.into()), None, Some(script.programs())),
-                3 => cut(node.0.into(), script.programs()),
-                _ => cut(node.0.into(), half),
-            };
-            script.add(when_at(node.0, fault, won, nth, within), length);
-        }
-    }
-    script.wait(within);
-    if script.percent(25) {
-        restart_with_latecomer(script);
-    }
-}
-
 /// Each leader is deposed soon after its first commits, just as its predecessor returns with entries that only it has.
 pub(super) fn leaders_in_turn(script: &mut Script<'_>) {
     let Some(role) = script.rng.choose(&script.cluster.roles) else { return };
@@ -179,16 +144,6 @@ pub(super) fn lost_acknowledgements(script: &mut Script<'_>) {
 
 fn depose(script: &mut Script<'_>, leader: Target) -> Fault {
     if script.percent(50) { script.stop(leader) } else { cut_from_peers(script, leader) }
-}
-
-/// All servers restart, and the others must elect a leader without one of them.
-fn restart_with_latecomer(script: &mut Script<'_>) {
-    let stop = script.stop(script.programs());
-    script.add_brief(stop);
-    let latecomer = script.program_node();
-    let late = script.election();
-    script.add(Fault::crash(latecomer.into()), late);
-    script.wait(late);
 }
 
 /// Two candidates stand at once, and cannot hear each other. Both ask one voter, which may restart between its answers.

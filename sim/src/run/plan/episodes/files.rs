@@ -1,29 +1,28 @@
-//! The faults that aim at the files of real programs.
+//! The faults that aim at the files of a single server, such as a storage engine.
 //!
 //! A time that is chosen at random mostly finds a program idle, or in its most frequent write. These faults wait for a sync, an
 //! answer or a rare change instead. They come in addition to all others.
 
 use super::kinds::{SYNCED, UNSYNCED, WRITTEN};
-use super::script::{Moment, Script, when, when_at};
+use super::script::{AtSeam, Script, when, when_at};
 use crate::cluster::rng::SeededRng;
 use crate::run::plan::FaultList;
 use crate::run::plan::cluster_info::ClusterInfo;
-use crate::scenario::{ChaosKind, DiskOperation, Fault, SeamSide, SeamTrigger, Target};
+use crate::scenario::{ChaosKind, DiskOperation, Fault, SeamSide, SeamTrigger};
 use interregnum_core::Span;
 
-const PRINTED: Moment = (SeamSide::After, SeamTrigger::PRINT);
-const SENT: Moment = (SeamSide::After, SeamTrigger::SEND);
+const PRINTED: AtSeam = (SeamSide::After, SeamTrigger::PRINT);
+const SENT: AtSeam = (SeamSide::After, SeamTrigger::SEND);
 
-/// A single program gets many faults, because its files are all that it has. A cluster needs time for its other faults.
+/// The server gets many faults, because its files are all that it has.
 pub(in crate::run::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: SeededRng) -> FaultList {
     let length = cluster.chaos_length;
     let mut script = Script { cluster, rng, longest: length, now: Span::ZERO, faults: Vec::new() };
-    let is_single = cluster.servers.len() == 1;
-    if !cluster.odds.aims_at_files || (!is_single && script.percent(50)) {
+    if cluster.servers.len() != 1 {
         return script.faults;
     }
     let has_errors = cluster.allows(ChaosKind::DiskError) || cluster.allows(ChaosKind::FullDisk);
-    let rounds = if is_single { 3 + script.up_to(9) } else { script.up_to(3) };
+    let rounds = 3 + script.up_to(9);
     let round = length.mul_div_floor(1, rounds.into());
     for number in 0..rounds {
         script.now = round.times(number.into());
@@ -38,8 +37,7 @@ pub(in crate::run::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: Seeded
         }
     }
     for seam in SeamTrigger::RARE_CHANGES {
-        let count = if is_single { script.up_to(3) - 1 } else { script.percent(25).into() };
-        for _ in 0..count {
+        for _ in 1..script.up_to(3) {
             at_rare_change(&mut script, seam, has_errors);
         }
     }
@@ -47,7 +45,7 @@ pub(in crate::run::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: Seeded
 }
 
 /// Returns the moment after a program has told the world something.
-fn answer(script: &mut Script<'_>) -> Moment {
+fn answer(script: &mut Script<'_>) -> AtSeam {
     if script.cluster.node_count > 1 && script.percent(80) { SENT } else { PRINTED }
 }
 
@@ -55,7 +53,7 @@ fn answer(script: &mut Script<'_>) -> Moment {
 fn power_failure_at(
     script: &mut Script<'_>,
     node: u8,
-    moment: Moment,
+    moment: AtSeam,
     nth: u32,
     within: Span,
 ) -> Fault {
@@ -63,11 +61,7 @@ fn power_failure_at(
     if moment == UNSYNCED || script.percent(40) {
         return when(script.power_loss(node.into()), moment, nth, within);
     }
-    let mut target = Target::from(node);
-    if script.cluster.servers.len() > 1 && script.percent(40) {
-        target = script.programs();
-    }
-    when_at(node, script.power_loss(target), moment, nth, within)
+    when_at(node, script.power_loss(node.into()), moment, nth, within)
 }
 
 fn power_failure(script: &mut Script<'_>, node: u8, within: Span) {

@@ -1,18 +1,18 @@
 //! The kinds of episodes. Each adds its faults to the script, and waits until they have had their effect.
 
-use super::script::{Moment, Script, one_way, only, when, when_at};
+use super::script::{AtSeam, Script, one_way, only, when, when_at};
 use crate::scenario::{
     ChaosKind, Fault, LinkKind, Partition, PartitionShape, START_SEAM, SYNC_SEAM, SeamSide, Target,
     WRITE_SEAM,
 };
 use interregnum_core::Span;
 
-const UNWRITTEN: Moment = (SeamSide::Before, WRITE_SEAM);
-pub(super) const WRITTEN: Moment = (SeamSide::After, WRITE_SEAM);
-pub(super) const UNSYNCED: Moment = (SeamSide::Before, SYNC_SEAM);
-pub(super) const SYNCED: Moment = (SeamSide::After, SYNC_SEAM);
-const STARTING: Moment = (SeamSide::Before, START_SEAM);
-const STARTED: Moment = (SeamSide::After, START_SEAM);
+const UNWRITTEN: AtSeam = (SeamSide::Before, WRITE_SEAM);
+pub(super) const WRITTEN: AtSeam = (SeamSide::After, WRITE_SEAM);
+pub(super) const UNSYNCED: AtSeam = (SeamSide::Before, SYNC_SEAM);
+pub(super) const SYNCED: AtSeam = (SeamSide::After, SYNC_SEAM);
+const STARTING: AtSeam = (SeamSide::Before, START_SEAM);
+const STARTED: AtSeam = (SeamSide::After, START_SEAM);
 
 /// Two successive quorums share one node, and that node restarts between them. Only its disk then tells the second quorum
 /// what the first one did.

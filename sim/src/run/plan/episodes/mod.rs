@@ -3,8 +3,11 @@
 //! Most classic bugs need two to four faults at the right nodes and moments, and a cluster that works in between.
 //! Independent faults rarely meet like that, and many of them stop the cluster. An episode knows nothing of the protocol. Its
 //! faults wait for writes, syncs and starts, and its times are multiples of the scenario's round trip.
+//!
+//! The episodes in the tables below are written by hand. Real programs get most of theirs from `composed`.
 
 pub(super) mod changes;
+pub(super) mod composed;
 mod elections;
 pub(super) mod files;
 mod kinds;
@@ -55,12 +58,18 @@ const OUTPUT_EPISODES: [Episode; 5] = [
     ("wrong clocks", 4, ChaosKind::ClockRate, outputs::wrong_clocks),
     ("wrong clocks", 1, ChaosKind::ClockStep, outputs::wrong_clocks),
 ];
-/// These are for three or more real servers. All but the first two need a role.
-const ELECTION_EPISODES: [Episode; 6] = [
+/// These are for three or more real servers. Each sets several nodes against each other, which composed episodes do not.
+const QUORUM_EPISODES: [Episode; 6] = [
     ("lost acknowledgements", 14, ChaosKind::PowerLoss, elections::lost_acknowledgements),
     ("rival candidates", 6, ChaosKind::Crash, elections::rival_candidates),
+    ("restarts between two quorums", 9, ChaosKind::Partition, kinds::handover),
+    ("power failures of a majority", 2, ChaosKind::PowerLoss, kinds::blackout),
+    ("changing partitions", 3, ChaosKind::Partition, kinds::partitions),
+    ("leaders that lose writes", 3, ChaosKind::PowerLoss, outputs::lost_writes),
+];
+/// These also need a role.
+const ELECTION_EPISODES: [Episode; 3] = [
     ("stale leaders", 14, ChaosKind::Partition, elections::stale_leader),
-    ("short terms", 18, ChaosKind::Crash, elections::short_terms),
     ("leaders in turn", 10, ChaosKind::Partition, elections::leaders_in_turn),
     ("diverged logs", 12, ChaosKind::Partition, elections::diverged_logs),
 ];
@@ -76,18 +85,26 @@ pub(super) fn random_faults(
     let fits = |(name, _, kind, _): &&Episode| {
         cluster.allows(*kind) && (*name != CUT_NOTICES || !cluster.parts.is_empty())
     };
-    let output_episodes: &[Episode] =
-        if cluster.has_output_seams() { &OUTPUT_EPISODES } else { &[] };
-    let all = EPISODES.iter().chain(output_episodes);
-    let has_writers = !cluster.service_faults.is_empty();
-    let writer_episodes: &[Episode] = if has_writers { &[STALLED_WRITERS] } else { &[] };
-    let election_episodes = match cluster.servers.len() {
-        0..3 => &[],
-        _ if cluster.roles.is_empty() => &ELECTION_EPISODES[..2],
-        _ => &ELECTION_EPISODES[..],
-    };
-    let all = all.chain(writer_episodes).chain(election_episodes);
-    let weighted = all.filter(fits).flat_map(|episode| std::iter::repeat_n(episode, episode.1));
+    let mut all = Vec::new();
+    let has_quorums = cluster.servers.len() >= 3;
+    // Composed episodes cover the rest of these, but hit only real programs.
+    if !has_quorums || !cluster.has_only_programs {
+        all.extend(&EPISODES);
+        if cluster.has_output_seams() {
+            all.extend(&OUTPUT_EPISODES);
+        }
+    }
+    if has_quorums {
+        all.extend(&QUORUM_EPISODES);
+        if !cluster.roles.is_empty() {
+            all.extend(&ELECTION_EPISODES);
+        }
+    }
+    if !cluster.service_faults.is_empty() {
+        all.push(&STALLED_WRITERS);
+    }
+    let weighted =
+        all.into_iter().filter(fits).flat_map(|episode| std::iter::repeat_n(episode, episode.1));
     let weighted = Vec::from_iter(weighted);
     let mut script =
         Script { cluster, rng, longest: Span::ZERO, now: Span::ZERO, faults: Vec::new() };
@@ -195,6 +212,7 @@ fn add_background(script: &mut Script<'_>) {
 mod tests {
     use super::*;
     use crate::cluster::rng::RandomSource;
+    use crate::run::survey::Survey;
     use crate::system::Tolerance;
     use crate::system::profile::Profile;
     use interregnum_core::NodeSet;
@@ -202,7 +220,11 @@ mod tests {
 
     static NO_GROUPS: BTreeMap<String, Vec<u8>> = BTreeMap::new();
 
-    fn cluster(kinds: &[ChaosKind], round_trip: Span, chaos_length: Span) -> ClusterInfo<'static> {
+    pub(super) fn cluster(
+        kinds: &[ChaosKind],
+        round_trip: Span,
+        chaos_length: Span,
+    ) -> ClusterInfo<'static> {
         ClusterInfo {
             node_count: 3,
             member_count: 3,
@@ -212,7 +234,8 @@ mod tests {
             kinds: kinds.to_vec(),
             chaos_length,
             round_trip,
-            failover_time: None,
+            survey: Survey::EMPTY,
+            named_kinds: Vec::new(),
             groups: &NO_GROUPS,
             node_kinds: vec![NodeSet::first(3)],
             roles: Vec::new(),
@@ -222,6 +245,7 @@ mod tests {
             requested_kinds: Vec::new(),
             has_exact_kinds: false,
             servers: NodeSet::EMPTY,
+            has_only_programs: false,
             odds: &Profile::MACHINES.plan,
             commands: Vec::new(),
             may_spare_clients: false,

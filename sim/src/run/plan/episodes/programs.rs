@@ -1,37 +1,18 @@
-//! The times that suit real programs, their restarts by `SIGTERM`, and the rests of their threads.
+//! The times that suit real programs, and the rests of their threads.
 
 use super::elections::holder_of;
 use super::script::Script;
 use crate::cluster::rng::SeededRng;
 use crate::run::plan::FaultList;
 use crate::run::plan::cluster_info::ClusterInfo;
-use crate::scenario::{Fault, NamedKind};
+use crate::scenario::NamedKind;
 use interregnum_core::Span;
 
 /// Chooses the pace of episodes. The shorter times suit fast elections. With the longer ones, half of the long faults outlast
 /// a failover.
 pub(super) fn random_longest_time(cluster: &ClusterInfo<'_>, rng: &mut SeededRng) -> Span {
-    let failover = cluster.failover_time.unwrap_or(Span::secs(1));
+    let failover = cluster.survey.failover_time.unwrap_or(Span::secs(1));
     failover.times(rng.choose(&[1, 2, 2, 3, 4, 5]).copied().unwrap_or(1))
-}
-
-/// Restarts one program after another, as an operator does.
-pub(super) fn add_sigterms(script: &mut Script<'_>) {
-    let nodes = Vec::from_iter(script.cluster.servers.iter());
-    let role = script.cluster.roles.first();
-    script.now = Span::ZERO;
-    script.wait_within(script.longest);
-    while script.now < script.cluster.chaos_length {
-        let Some(node) = script.rng.choose(&nodes) else { return };
-        let target = match role {
-            Some(role) if script.percent(30) => holder_of(role),
-            _ => node.0.into(),
-        };
-        let length = script.any_time();
-        script.faults.push(Box::new(Fault::sigterm(target).at(script.now).lasting(length)));
-        let pause = script.long().max(script.cluster.odds.min_mean_gap);
-        script.wait(length + pause);
-    }
 }
 
 /// Lets threads rest in most quarters of a run. Each of these faults chooses its own places and lengths.

@@ -13,7 +13,7 @@ use interregnum_core::Span;
 const USUAL_CLIENT_TIMEOUT: Span = Span::secs(1);
 
 /// A side of a seam.
-pub(super) type Moment = (SeamSide, &'static str);
+pub(super) type AtSeam = (SeamSide, &'static str);
 
 /// The faults of the episodes so far.
 pub(super) struct Script<'s> {
@@ -45,6 +45,18 @@ impl Script<'_> {
         items[self.rng.index(N).unwrap_or(0)]
     }
 
+    /// Returns an item with a probability that follows its weight. `None` means that all weights are 0.
+    pub(super) fn weighted<T: Copy>(&mut self, items: &[(T, u32)]) -> Option<T> {
+        let mut point = self.up_to(items.iter().map(|(_, weight)| weight).sum());
+        for &(item, weight) in items {
+            if point <= weight {
+                return Some(item);
+            }
+            point -= weight;
+        }
+        None
+    }
+
     /// Returns a time so short that the other nodes hardly notice a stop: about 1 to 15 ms with the default delays.
     pub(super) fn brief(&mut self) -> Span {
         let tenth = self.cluster.round_trip.mul_div_floor(1, 10);
@@ -64,7 +76,7 @@ impl Script<'_> {
 
     /// Returns a time that is mostly enough for a failover. Without a measured failover, it is a long time.
     pub(super) fn election(&mut self) -> Span {
-        match self.cluster.failover_time {
+        match self.cluster.survey.failover_time {
             Some(time) => self.rng.between(time.mul_div_floor(9, 8), time.mul_div_floor(5, 2)),
             None => self.long(),
         }
@@ -114,7 +126,7 @@ impl Script<'_> {
     }
 
     /// Returns this moment of a sync, or the moment after a write if the disks are shared. Their syncs are no seam.
-    pub(super) const fn at_disk(&self, moment: Moment) -> Moment {
+    pub(super) const fn at_disk(&self, moment: AtSeam) -> AtSeam {
         if self.cluster.has_shared_disks { (SeamSide::After, WRITE_SEAM) } else { moment }
     }
 
@@ -195,7 +207,7 @@ impl Script<'_> {
     }
 
     /// Returns the moment after a message or a reply.
-    pub(super) fn output(&mut self) -> Moment {
+    pub(super) fn output(&mut self) -> AtSeam {
         let is_reply = self.cluster.has_calls && self.percent(50);
         (SeamSide::After, if is_reply { SeamTrigger::REPLY } else { SeamTrigger::SEND })
     }

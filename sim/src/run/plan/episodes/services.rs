@@ -1,6 +1,5 @@
 //! The named kinds of faults, and the faults of other services than the store. Also the episode for the users of a service.
 
-use super::programs::add_sigterms;
 use super::script::{Script, of_class, when, when_at};
 use crate::cluster::rng::SeededRng;
 use crate::run::plan::FaultList;
@@ -41,18 +40,12 @@ pub(in crate::run::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: Seeded
             _ => {}
         }
     }
-    let (socket_fault_percent, sigterm_percent) = if cluster.allows(ChaosKind::Partition) {
-        (cluster.odds.socket_fault_percent, cluster.odds.sigterm_percent)
-    } else {
-        (70, 100)
-    };
+    let socket_fault_percent =
+        if cluster.allows(ChaosKind::Partition) { cluster.odds.socket_fault_percent } else { 70 };
     for fault in cluster.requested_kinds.iter().filter_map(|kind| kind.socket_fault()) {
         if cluster.kinds.is_empty() || script.percent(socket_fault_percent) {
             add_socket_fault(&mut script, fault);
         }
-    }
-    if cluster.allows_named(NamedKind::SignalTerm) && script.occurs(sigterm_percent) {
-        add_sigterms(&mut script);
     }
     for &kind in &cluster.requested_kinds {
         if kind.family() == FaultFamily::Replies {
