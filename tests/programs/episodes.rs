@@ -32,10 +32,11 @@ fn onset(folder: &Folder, faults: Value) -> (u64, String) {
 }
 
 fn crash(target: Value, when: Value) -> Value {
-    json!({ "at": "0s", "for": "10ms", "crash": { "target": target }, "when": when })
+    json!({ "at": "0s", "for": "300ms", "crash": { "target": target }, "when": when })
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn a_fault_hits_the_node_of_an_event_or_the_node_that_it_has_answered() {
     let folder = payments();
     let charged = json!({ "seam": "print:charged", "reached_by": "all" });
@@ -55,6 +56,7 @@ fn a_fault_hits_the_node_of_an_event_or_the_node_that_it_has_answered() {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn a_fault_waits_for_the_beginning_or_the_end_of_a_command() {
     let folder = payments();
     let time_of = |seam: &str| {
@@ -67,6 +69,7 @@ fn a_fault_waits_for_the_beginning_or_the_end_of_a_command() {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn a_fault_follows_another_one_on_the_same_node() {
     let mut pause = json!({ "at": "0s", "for": "300ms", "pause": { "target": "all" } });
     pause["when"] = json!({ "seam": "print:charged" });
@@ -91,6 +94,7 @@ fn mistakes_in_seams_and_their_targets_are_named() {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn the_name_of_a_stopped_node_is_unknown_only_during_the_fault() {
     let watcher = "(while sleep 0.2; do getent hosts db-0 >/dev/null || echo unknown; done) &";
     let watcher = with(server("watcher", watcher), json!({ "never_prints": ["unknown"] }));
@@ -101,8 +105,8 @@ fn the_name_of_a_stopped_node_is_unknown_only_during_the_fault() {
         folder.run_with(2, json!({ "duration": "1s", "faults": faults }), code)
     };
     run(json!([stop]), 0);
-    assert!(run(json!([names]), 3).contains("while its target was stopped"));
-    assert!(run(json!([names, stop]), 1).contains("are unknown during stops"));
+    assert!(in_one_row(&run(json!([names]), 3)).contains("while its target was stopped"));
+    assert!(in_one_row(&run(json!([names, stop]), 1)).contains("are unknown during stops"));
 }
 
 /// The server is in danger for 1 ms in 2 s, and prints a hundred other lines in that time.

@@ -153,6 +153,7 @@ impl<M: Machine, D: Scheduler<M>> Host<M> for StepHost<'_, M, D> {
         if !self.begin_effect() {
             return self.emit(Effect::Send { to, message });
         }
+        self.cluster.note_receiver(self.process_index, to.node, &message);
         if let Some((envelope, after)) =
             self.cluster.send(self.process_index, to, &message, self.scheduler)
         {

@@ -221,7 +221,11 @@ fn default_faults_last_twenty_seconds_reset_connections_and_restart_nodes_seldom
     let plans = Vec::from_iter((0..200).map(|seed| test.explicit(seed).unwrap()));
     let has_reset = |plan: &Scenario| plan.faults.iter().any(|it| it.socket_fault().is_some());
     assert!(plans.iter().all(|plan| plan.duration.unwrap().0 == Span::secs(20)));
-    assert!((20..70).contains(&plans.iter().filter(|plan| has_reset(plan)).count()));
+    // A brief reset only loses a reply. Lasting ones hide the bugs that need a long connection.
+    let lasts_long =
+        |it: &Fault| it.socket_fault().is_some() && it.lasts.unwrap().0 > Span::secs(1);
+    let disturbed = plans.iter().filter(|plan| plan.faults.iter().any(lasts_long)).count();
+    assert!((20..70).contains(&disturbed), "{disturbed}");
     let faults = plans.iter().flat_map(|plan| &plan.faults);
     let stops = faults.filter(|fault| fault.crash.is_some() || fault.power_loss.is_some()).count();
     assert!((3..13).contains(&(stops / plans.len())), "{stops}");

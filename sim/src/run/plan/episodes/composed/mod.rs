@@ -36,7 +36,9 @@ const BREAKS: [u64; 4] = [2, 4, 7, 12];
 const MAX_SERIES: usize = 3;
 /// A long run has longer breaks, so that a series has about this many episodes at most.
 const MAX_EPISODES: u64 = 100;
-/// The share of runs that get a further kind of fault, if no other fault of theirs has it.
+/// Each run gets this many further kinds of faults. If the test asks for more, a run gets each with the following chance, so
+/// that its servers still work at times.
+const MAX_CERTAIN_KINDS: usize = 3;
 const FURTHER_PERCENT: u32 = 75;
 
 /// The ids of faults to which others refer begin here, far above those that the plan gives to the rest.
@@ -164,9 +166,11 @@ impl<'s> Composer<'s> {
         let cluster = self.script.cluster;
         // With few kinds, a run may have no other faults.
         let count = if cluster.suits_episodes() { 1 } else { 4 };
-        for kind in fault_kinds::further_kinds(cluster) {
+        let kinds = fault_kinds::further_kinds(cluster);
+        let is_certain = count > 1 || kinds.len() <= MAX_CERTAIN_KINDS;
+        for kind in kinds {
             if planned.iter().any(|fault| fault_kinds::kind_of(fault) == Some(kind))
-                || (count == 1 && !self.script.percent(FURTHER_PERCENT))
+                || (!is_certain && !self.script.percent(FURTHER_PERCENT))
             {
                 continue;
             }

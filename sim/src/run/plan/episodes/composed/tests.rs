@@ -90,16 +90,22 @@ fn in_some_runs_no_fault_hits_another_node_than_one() {
 
 #[test]
 fn each_further_kind_occurs_in_most_runs() {
+    use ChaosKind::{ClockRate, Crash, DeadDisk, Partition};
     let survey = survey();
-    let mut cluster = application(&survey, ChaosKind::ALL, LENGTH);
-    cluster.requested_kinds = vec![NamedKind::SignalTerm, NamedKind::UnknownName];
-    cluster.expendable_nodes = cluster.servers;
-    let runs = runs(&cluster, SEEDS);
-    for kind in [AnyKind::SignalTerm, AnyKind::UnknownName, AnyKind::ClockRate, AnyKind::DeadDisk] {
-        let has_kind =
-            |faults: &FaultList| faults.iter().any(|it| fault_kinds::kind_of(it) == Some(kind));
-        let count = runs.iter().filter(|(faults, _)| has_kind(faults)).count() as u64;
-        assert!(count > SEEDS * 6 / 10, "{kind:?}: {count}");
+    // A dead disk is left out if only the workers suffer, because they have no files.
+    for (kinds, percent) in
+        [(&[Crash, Partition, ClockRate, DeadDisk][..], 70), (ChaosKind::ALL, 50)]
+    {
+        let mut cluster = application(&survey, kinds, LENGTH);
+        cluster.requested_kinds = vec![NamedKind::UnknownName];
+        let runs = runs(&cluster, SEEDS);
+        for kind in [AnyKind::UnknownName, AnyKind::ClockRate, AnyKind::DeadDisk] {
+            let is_of_kind = |fault: &Fault| fault_kinds::kind_of(fault) == Some(kind);
+            let with_kind =
+                runs.iter().filter(|(faults, _)| faults.iter().any(|it| is_of_kind(it)));
+            let count = with_kind.count() as u64;
+            assert!(count > SEEDS * percent / 100, "{kind:?}: {count}");
+        }
     }
 }
 
