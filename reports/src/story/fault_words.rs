@@ -122,7 +122,10 @@ fn details(fault: &Fault) -> String {
     }
     if let Some(when) = &fault.when {
         let side = if when.side == SeamSide::Before { "before" } else { "after" };
-        words += &format!(", just {side} a `{}`", when.seam);
+        words += &match when.awaited_fault() {
+            Some(_) => format!(", just {side} an earlier fault ends"),
+            None => format!(", just {side} a `{}`", when.seam),
+        };
     }
     words
 }
