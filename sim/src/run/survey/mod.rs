@@ -47,7 +47,7 @@ pub(crate) struct Moment {
 pub(crate) enum ProgramEvent {
     /// A line with this text is printed.
     Line(String),
-    /// A file is synced or changed, whose path fits the pattern if there is one.
+    /// A file is synced or changed. If there is a pattern, its path fits that.
     File {
         seam: &'static str,
         pattern: Option<String>,

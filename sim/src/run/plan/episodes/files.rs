@@ -1,7 +1,7 @@
 //! The faults that aim at the files of a single server, such as a storage engine.
 //!
 //! A time that is chosen at random mostly finds a program idle, or in its most frequent write. These faults wait for a sync, an
-//! answer or a rare change instead. They come in addition to all others.
+//! answer or a rare change instead. Runs with composed episodes do not get them.
 
 use super::kinds::{SYNCED, UNSYNCED, WRITTEN};
 use super::script::{AtSeam, Script, when, when_at};
