@@ -109,6 +109,68 @@ fn the_name_of_a_stopped_node_is_unknown_only_during_the_fault() {
     assert!(in_one_row(&run(json!([names, stop]), 1)).contains("are unknown during stops"));
 }
 
+/// The watcher reads `/etc/hosts` only once, and then asks the name server.
+#[test]
+#[ignore = "needs several seconds"]
+fn a_resolver_that_has_missed_a_name_gets_it_from_the_name_server() {
+    let watcher = r#"use IO::Socket::INET; $| = 1; print "ready\n";
+        sub ask {
+            my $socket = IO::Socket::INET->new(PeerAddr => "127.0.0.1:53", Proto => "udp");
+            $socket->send(pack("n6 (C/a)2 n2", 7, 0x100, 1, 0, 0, 0, "db-0", "", 1, 1));
+            $socket->recv(my $reply, 512);
+            my (undef, $flags, undef, $count) = unpack "n4", $reply;
+            return $count ? join(".", unpack "C4", substr $reply, -4) : "error " . ($flags & 15);
+        }
+        select undef, undef, undef, 0.3;
+        open my $hosts, "<", "/etc/hosts";
+        my $count = grep /db-0/, <$hosts>;
+        my $first = ask();
+        select undef, undef, undef, 0.5;
+        print "$count lines, $first, then ", ask(), "\n";
+        sleep 1000"#;
+    let expected = "0 lines, error 3, then 10.0.0.1";
+    let watcher = json!({
+        "name": "watcher", "command": ["perl", "-e", watcher], "ready_when_prints": "^ready",
+        "never_prints": [expected],
+    });
+    let folder = Folder::with_commands(json!([server("db", ""), watcher]), &[]);
+    let faults = json!([
+        { "at": "0s", "unknown_name": { "target": "db" } },
+        { "at": "100ms", "for": "500ms", "crash": { "target": "db" } },
+    ]);
+    assert_has(&folder.run_with(2, json!({ "duration": "1s", "faults": faults }), 1), expected);
+}
+
+/// Each of two threads waits for the other in turn.
+#[test]
+#[ignore = "needs Java, so it runs every night"]
+fn threads_of_java_rest_where_they_wait_and_the_places_are_listed() {
+    let source = r#"public class Relay { public static void main(String[] arguments) throws Exception {
+        var queue = new java.util.concurrent.SynchronousQueue<Integer>();
+        new Thread(() -> { try { for (;;) queue.take(); } catch (Exception e) {} }, "taker").start();
+        System.out.println("ready");
+        for (;;) { queue.put(1); Thread.sleep(5); }
+    } }"#;
+    let relay = json!({
+        "name": "relay", "command": ["java", "-cp", "{here}", "Relay"], "ready_when_prints": "^ready",
+    });
+    let folder = Folder::with_commands(json!([relay]), &[("finally_nothing", "true")]);
+    folder.write("Relay.java", source);
+    let compiled = Command::new("javac").arg("Relay.java").current_dir(&folder.0).status();
+    assert!(compiled.unwrap().success());
+    let rests = json!({ "at": "0s", "for": "3s", "thread_rests": { "target": "relay" } });
+    let scenario = json!({
+        "version": 1, "title": "t", "system": "programs", "cluster": { "nodes": 2 },
+        "duration": "3s", "faults": [rests],
+    });
+    folder.write("s.json", scenario);
+    let printed = folder.run("run s.json --programs p.json --seeds 0..4 --verbose", 0);
+    let printed = printed.stdout + &printed.stderr;
+    assert_has(&printed, "threads have rested");
+    assert_has(&printed, "`taker`, at `futex`");
+    assert!(!printed.contains("VM "), "{printed}");
+}
+
 /// The server is in danger for 1 ms in 2 s, and prints a hundred other lines in that time.
 #[test]
 #[ignore = "needs several seconds"]

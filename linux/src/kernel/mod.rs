@@ -9,6 +9,7 @@ mod dispatch;
 pub(crate) mod files;
 mod io;
 mod listing;
+mod names;
 mod rests;
 mod scheduler;
 mod semaphores;
@@ -184,9 +185,11 @@ pub(crate) struct Kernel {
     pub(crate) crash_count: u64,
     /// The places of those rests, if the user wants to see them.
     pub(crate) rest_places: Option<Vec<String>>,
-    /// The nodes that `/etc/hosts` leaves out in this step, and those that it has lacked when a program read it.
+    /// The nodes without a host name in this step, and those whose name a program has missed.
     pub(crate) unknown_names: NodeSet,
     pub(crate) missed_names: NodeSet,
+    /// The socket of the name server, if it runs.
+    name_server: Option<c_int>,
     /// The true time of the present step.
     pub(crate) elapsed: Span,
     launch: Launch,
@@ -263,6 +266,7 @@ impl Kernel {
             rest_places: None,
             unknown_names: NodeSet::EMPTY,
             missed_names: NodeSet::EMPTY,
+            name_server: None,
             call_count: 0,
             crash_count: 0,
             elapsed: Span::ZERO,

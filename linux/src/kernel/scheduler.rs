@@ -124,6 +124,7 @@ impl Kernel {
     }
 
     fn follow_network(&mut self) {
+        self.answer_name_queries();
         self.exchange_with_network();
         while self.net.hasten_own_segment() {
             self.exchange_with_network();

@@ -97,3 +97,17 @@ impl Shortfalls {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_folder_of_a_process_that_has_ended_is_no_shortfall() {
+        let mut shortfalls = Shortfalls::default();
+        shortfalls.note_missing_file(b"/proc/17");
+        assert_eq!(shortfalls.describe_latest(), "");
+        shortfalls.note_missing_file(b"/proc/17/unheard-of");
+        assert!(shortfalls.describe_latest().ends_with("lacked `/proc/17/unheard-of`"));
+    }
+}

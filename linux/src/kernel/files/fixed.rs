@@ -67,7 +67,7 @@ pub(super) const FIXED_FILES: &[FixedFile] = &[
     // The name of a kind stands on several lines of `/etc/hosts`.
     fixed("/etc/host.conf", Source::Text("multi on\n")),
     fixed("/etc/hostname", Source::Made(host_name)),
-    fixed(HOSTS_PATH, Source::Made(hosts)),
+    fixed(HOSTS_PATH, Source::Made(Kernel::hosts_file)),
     fixed("/etc/localtime", Source::Link("/usr/share/zoneinfo/Etc/UTC")),
     fixed("/etc/machine-id", Source::Made(machine_id)),
     fixed("/etc/mtab", Source::Link("/proc/mounts")),
@@ -184,7 +184,7 @@ impl Kernel {
     pub(super) fn read_fixed_file(&mut self, index: usize) -> String {
         let file = &FIXED_FILES[index];
         if file.path == HOSTS_PATH {
-            self.missed_names = self.unknown_names;
+            self.note_read_of_hosts_file();
         }
         match file.source {
             Source::RandomUuid => uuid(digest(&self.random_bytes(16))),
@@ -195,30 +195,6 @@ impl Kernel {
 
 fn host_name(kernel: &Kernel) -> String {
     format!("{}\n", kernel.launch.host_name)
-}
-
-/// A reverse lookup returns the first name on a line.
-fn hosts(kernel: &Kernel) -> String {
-    let hosts = &kernel.net.hosts;
-    let mut text = "127.0.0.1 localhost\n::1 ip6-localhost ip6-loopback\n".to_owned();
-    for node in hosts.all.difference(kernel.unknown_names).iter() {
-        let mut names = Vec::new();
-        for (kind, nodes) in &hosts.kinds {
-            if let Some(position) = nodes.iter().position(|member| member == node) {
-                names.push(format!("{kind}-{position}"));
-                names.push((*kind).to_owned());
-            }
-        }
-        names.push(node.to_string());
-        let further = kernel.launch.further_names.iter().filter(|(owner, _)| *owner == node);
-        names.extend(further.map(|(_, name)| name.clone()));
-        if node == hosts.own {
-            names.retain(|name| *name != kernel.launch.host_name);
-            names.insert(0, kernel.launch.host_name.clone());
-        }
-        _ = writeln!(text, "{} {}", hosts.address_of(node), names.join(" "));
-    }
-    text
 }
 
 fn machine_id(kernel: &Kernel) -> String {
