@@ -2,7 +2,7 @@
 //! For those, each seed chooses which kinds occur, how often, for how long and how strong they are (swarm testing).
 //! They find the bugs that no episode foresees. With shared disks, only one seed in three gets episodes.
 //!
-//! Real programs get composed episodes in most seeds, because they hardly work among many independent faults.
+//! Real programs get written or composed episodes in most seeds, because they hardly work among many independent faults.
 
 use super::cluster_info::ClusterInfo;
 use super::episodes::composed::Composer;
@@ -127,8 +127,13 @@ pub(super) fn random_faults(
 /// Returns the share of the runs of real programs that get composed episodes. Written ones aim at quorums and at the files of a
 /// single server, so other applications hardly need them.
 fn composed_share(cluster: &ClusterInfo<'_>) -> Ratio {
-    let has_written = cluster.has_replicas() || cluster.servers.len() == 1;
-    Ratio::ppm(if has_written { 600_000 } else { 900_000 })
+    if cluster.has_replicas() {
+        Ratio::ppm(450_000)
+    } else if cluster.servers.len() == 1 {
+        Ratio::ppm(600_000)
+    } else {
+        Ratio::ppm(900_000)
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

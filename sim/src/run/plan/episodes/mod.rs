@@ -4,7 +4,7 @@
 //! Independent faults rarely meet like that, and many of them stop the cluster. An episode knows nothing of the protocol. Its
 //! faults wait for writes, syncs and starts, and its times are multiples of the scenario's round trip.
 //!
-//! The episodes in the tables below are written by hand. Real programs get most of theirs from `composed`.
+//! The episodes in the tables below are written by hand. Real programs also get those of `composed`.
 
 pub(super) mod changes;
 pub(super) mod composed;

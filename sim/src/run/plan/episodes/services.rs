@@ -43,11 +43,16 @@ pub(in crate::run::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: Seeded
     let socket_fault_percent =
         if cluster.allows(ChaosKind::Partition) { cluster.odds.socket_fault_percent } else { 70 };
     for fault in cluster.requested_kinds.iter().filter_map(|kind| kind.socket_fault()) {
-        if cluster.kinds.is_empty() || script.percent(socket_fault_percent) {
+        // It costs a run no time, because it only changes the restarts that other faults cause.
+        let is_free = fault == SocketFault::NewAddress && cluster.odds.composes_episodes;
+        if cluster.kinds.is_empty() || is_free || script.percent(socket_fault_percent) {
             add_socket_fault(&mut script, fault);
         }
     }
     for &kind in &cluster.requested_kinds {
+        if kind == NamedKind::UnknownName {
+            script.faults.push(Box::new(kind.on(Target::All, 100).lasting(cluster.chaos_length)));
+        }
         if kind.family() == FaultFamily::Replies {
             add_kept_replies(&mut script, kind);
         }

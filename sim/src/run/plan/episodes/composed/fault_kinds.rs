@@ -39,8 +39,8 @@ const USUAL_KINDS: [(AnyKind, Impact, u32); 12] = [
     (AnyKind::Duplication, Impact::Links, 1),
 ];
 
-/// The kinds that a test must ask for. Those without a weight last for a whole run.
-const FURTHER_KINDS: [(AnyKind, Impact, u32); 17] = [
+/// The kinds that a test must ask for. Those of names and addresses last for a whole run, so they come from `services`.
+const FURTHER_KINDS: [(AnyKind, Impact, u32); 15] = [
     (AnyKind::SignalTerm, Impact::Sigterm, 18),
     (AnyKind::TornWrite, Impact::Kill, 10),
     (AnyKind::DiskError, Impact::Disk, 12),
@@ -56,8 +56,6 @@ const FURTHER_KINDS: [(AnyKind, Impact, u32); 17] = [
     (AnyKind::LostWrite, Impact::Disk, 3),
     (AnyKind::MisdirectedWrite, Impact::Disk, 3),
     (AnyKind::StaleRead, Impact::Other, 3),
-    (AnyKind::NewAddress, Impact::Other, 0),
-    (AnyKind::UnknownName, Impact::Other, 0),
 ];
 
 #[derive(Clone, Copy)]
@@ -188,6 +186,8 @@ impl Composer<'_> {
         match (impact, aim.event()) {
             (Impact::Disk, _) if !self.has_files(aim) => 0,
             (Impact::Clock, _) if matches!(aim.victim, Victim::Holder(_)) => 10,
+            // Only a service that is down refuses connections, and libraries count those attempts.
+            (Impact::Kill | Impact::Sigterm, _) if is_long && self.groups.len() > 1 => 16,
             (Impact::Kill | Impact::Sigterm, _) if is_long => 8,
             (Impact::Reset, _) if is_long => 1,
             (Impact::Kill | Impact::Disk, Some(ProgramEvent::File { .. })) => 12,
@@ -249,6 +249,10 @@ impl Composer<'_> {
             AnyKind::PowerLoss => Fault::power_loss(target),
             AnyKind::TornWrite => Fault::torn_write(target),
             AnyKind::Pause => Fault::pause(target),
+            AnyKind::Partition if self.may_cut_from_peers() && self.script.percent(40) => {
+                // The clients still reach a replica that has lost its peers.
+                only(Fault::loss(target, 100), None, Some(self.script.programs()))
+            }
             AnyKind::Partition => match self.script.up_to(5) {
                 1 => one_way(target, Target::All),
                 2 => one_way(Target::All, target),
@@ -279,6 +283,10 @@ impl Composer<'_> {
             AnyKind::StaleRead => Fault::stale_read(target, percent),
             _ => kind.named().unwrap_or(NamedKind::TcpReset).on(target, 100),
         }
+    }
+
+    fn may_cut_from_peers(&self) -> bool {
+        self.script.cluster.has_replicas() && is_allowed(self.script.cluster, AnyKind::Loss)
     }
 
     /// Returns the other end of the links that are cut: one server, the servers of one kind, or all nodes.

@@ -19,7 +19,7 @@ use crate::cluster::rng::SeededRng;
 use crate::run::plan::cluster_info::ClusterInfo;
 use crate::run::plan::{FaultList, random_nodes};
 use crate::run::survey::Moment;
-use crate::scenario::{AnyKind, Fault, NamedKind, Target};
+use crate::scenario::{AnyKind, Fault};
 use crate::system::NodeKind;
 use aim::Aim;
 use fault_kinds::Length;
@@ -28,6 +28,8 @@ use interregnum_core::{NodeId, NodeSet, Span};
 const USUAL_TIMEOUT: Span = Span::secs(1);
 /// The share of runs in which only one node or one kind suffers. A restart cures a stuck process, and so hides its bug.
 const SOLE_VICTIMS_PERCENT: u32 = 40;
+/// The same for an application of several kinds of servers. Each kind needs its turn, while those that use it live on.
+const SOLE_SERVICE_PERCENT: u32 = 60;
 /// The share of runs in which syncs are slow throughout. Far more faults then meet a request that is half done.
 const SLOW_DISK_PERCENT: u32 = 35;
 /// The mean time between two episodes, in tenths of [`Composer::timeout`].
@@ -103,11 +105,17 @@ impl<'s> Composer<'s> {
     /// Returns episodes for the whole time of the faults, and their description.
     pub(in crate::run::plan) fn fill_run(&mut self) -> (FaultList, String) {
         let length = self.script.cluster.chaos_length;
-        if self.script.percent(SOLE_VICTIMS_PERCENT) {
+        let is_application = self.groups.len() > 1;
+        let sole_percent = if is_application { SOLE_SERVICE_PERCENT } else { SOLE_VICTIMS_PERCENT };
+        if self.script.percent(sole_percent) {
             self.choose_sole_victims();
         }
         // One long fault takes much of a run, so a run has at most one.
-        let long_percent = if self.sole_victims.is_some() { 55 } else { 30 };
+        let long_percent = match self.sole_victims {
+            Some(_) if is_application => 65,
+            Some(_) => 55,
+            None => 30,
+        };
         let mut long_at = None;
         if self.script.percent(long_percent) {
             long_at = Some(self.script.rng.between(Span::ZERO, length.mul_div_floor(2, 5)));
@@ -172,12 +180,6 @@ impl<'s> Composer<'s> {
             if planned.iter().any(|fault| fault_kinds::kind_of(fault) == Some(kind))
                 || (!is_certain && !self.script.percent(FURTHER_PERCENT))
             {
-                continue;
-            }
-            if let Some(kind @ (NamedKind::NewAddress | NamedKind::UnknownName)) = kind.named() {
-                // These only change the restarts that other faults cause.
-                self.script.now = Span::ZERO;
-                self.script.add(kind.on(Target::All, 100), cluster.chaos_length);
                 continue;
             }
             let turn = cluster.chaos_length.mul_div_floor(3, 4 * count).max(Span::micros(1));

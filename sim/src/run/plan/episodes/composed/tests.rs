@@ -2,7 +2,7 @@ use super::*;
 use crate::cluster::rng::RandomSource;
 use crate::run::plan::episodes::tests::cluster;
 use crate::run::survey::{ProgramEvent, Survey};
-use crate::scenario::{ChaosKind, SeamTarget};
+use crate::scenario::{ChaosKind, NamedKind, SeamTarget, Target};
 use crate::system::profile::Profile;
 
 const LENGTH: Span = Span::secs(20);
@@ -97,9 +97,9 @@ fn each_further_kind_occurs_in_most_runs() {
         [(&[Crash, Partition, ClockRate, DeadDisk][..], 70), (ChaosKind::ALL, 50)]
     {
         let mut cluster = application(&survey, kinds, LENGTH);
-        cluster.requested_kinds = vec![NamedKind::UnknownName];
+        cluster.requested_kinds = vec![NamedKind::SignalTerm];
         let runs = runs(&cluster, SEEDS);
-        for kind in [AnyKind::UnknownName, AnyKind::ClockRate, AnyKind::DeadDisk] {
+        for kind in [AnyKind::SignalTerm, AnyKind::ClockRate, AnyKind::DeadDisk] {
             let is_of_kind = |fault: &Fault| fault_kinds::kind_of(fault) == Some(kind);
             let with_kind =
                 runs.iter().filter(|(faults, _)| faults.iter().any(|it| is_of_kind(it)));
