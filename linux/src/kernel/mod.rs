@@ -188,6 +188,8 @@ pub(crate) struct Kernel {
     /// The nodes without a host name in this step, and those whose name a program has missed.
     pub(crate) unknown_names: NodeSet,
     pub(crate) missed_names: NodeSet,
+    /// True from the first read of `/etc/hosts` that has lacked a name.
+    has_changing_names: bool,
     /// The socket of the name server, if it runs.
     name_server: Option<c_int>,
     /// The true time of the present step.
@@ -266,6 +268,7 @@ impl Kernel {
             rest_places: None,
             unknown_names: NodeSet::EMPTY,
             missed_names: NodeSet::EMPTY,
+            has_changing_names: false,
             name_server: None,
             call_count: 0,
             crash_count: 0,

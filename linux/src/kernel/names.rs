@@ -1,7 +1,8 @@
 //! The host names that programs can resolve: in `/etc/hosts`, and during the fault `unknown_name` also from a name server.
 //!
 //! That fault takes lines out of the file. Some resolvers read the file only once, and ask the name server of
-//! `/etc/resolv.conf` for each name that it lacked. So that server runs from the first such read until the node stops.
+//! `/etc/resolv.conf` for each name that it lacked. So that server runs from the first such read until the node stops. Others
+//! read the file again only if it is newer than their copy, so from then on it always has the present time.
 
 use super::Kernel;
 use crate::Protocol;
@@ -52,11 +53,21 @@ impl Kernel {
         if self.unknown_names.is_empty() || self.name_server.is_some() {
             return;
         }
+        self.has_changing_names = true;
         let Ok(socket) = self.net.open(Protocol::Udp, false, false) else { return };
         if self.net.bind(socket, SERVER_ADDRESS).is_ok() {
             self.name_server = Some(socket);
         } else {
             // A program of the node is its name server.
+            self.net.close(socket);
+        }
+    }
+
+    /// A program that is a name server itself gets the port.
+    pub(super) fn make_room_at(&mut self, address: SocketAddr) {
+        if address.port() == SERVER_ADDRESS.port()
+            && let Some(socket) = self.name_server.take()
+        {
             self.net.close(socket);
         }
     }

@@ -146,7 +146,7 @@ pub(super) const FIXED_FILES: &[FixedFile] = &[
     fixed("/var/run", Source::Link("/run")),
 ];
 
-const HOSTS_PATH: &str = "/etc/hosts";
+pub(super) const HOSTS_PATH: &str = "/etc/hosts";
 const NAME_SERVICES: &str = "passwd: files\ngroup: files\nhosts: files\nnetworks: files\nprotocols: files\nservices: files\n";
 
 impl FixedFile {

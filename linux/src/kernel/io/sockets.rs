@@ -103,7 +103,11 @@ pub(in crate::kernel) fn bind(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let id = kernel.socket_of_call(call, sockfd)?;
     let address = read_address(call.memory, addr, addrlen)?;
     match kernel.object_mut(id) {
-        &mut Object::Internet(socket) => kernel.net.bind(socket, decode_address(&address)?)?,
+        &mut Object::Internet(socket) => {
+            let address = decode_address(&address)?;
+            kernel.make_room_at(address);
+            kernel.net.bind(socket, address)?;
+        }
         Object::Netlink(socket) => socket.bind(call.process, &address)?,
         _ => kernel.bind_unix_socket(call.process, id, &address)?,
     }
