@@ -1,10 +1,12 @@
 //! The scenarios of `--workload`, in which a module or real programs serve a workload under random faults.
 //!
-//! Each is a built-in scenario with a name such as `programs/set+clock-step` or `wasi/lin-kv-3-durable`. Results and the command lines of
+//! Each is a built-in scenario with a name such as `programs/set+clock-step` or `wasi/lin-kv-3-durable`. A
+//! model follows its workload, as in `programs/txn-list-append@serializable`. Results and the command lines of
 //! replays have only that name, so it must hold all options. Only this module writes and reads such names.
 
 use crate::further_faults::{self, FurtherFaults};
 use interregnum_core::Span;
+use interregnum_sim::check::transactions::IsolationModel;
 pub(crate) use interregnum_sim::internal::PROGRAMS_SYSTEM;
 use interregnum_sim::registry::AnySystem;
 use interregnum_sim::scenario::{AnyKind, CommandKind, Duration, Scenario, format_json};
@@ -12,8 +14,9 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
-pub(crate) const WORKLOADS: [&str; 6] =
-    ["echo", "unique-ids", "broadcast", "lin-kv", "set", "lock"];
+pub(crate) const WORKLOADS: [&str; 7] =
+    ["echo", "unique-ids", "broadcast", "lin-kv", "set", "lock", TRANSACTIONS];
+pub(crate) const TRANSACTIONS: &str = "txn-list-append";
 /// This stands in the place of a workload for a programs file without a client.
 pub(crate) const NO_WORKLOAD: &str = "checks";
 /// The name of the system of `--module`.
@@ -27,6 +30,7 @@ const CALM_ENDING: &str = "-without-faults";
 pub(crate) struct WorkloadScenario<'w> {
     /// One of [`WORKLOADS`], or [`NO_WORKLOAD`].
     pub(crate) workload: &'w str,
+    pub(crate) model: Option<IsolationModel>,
     pub(crate) nodes: Nodes,
 }
 
@@ -69,28 +73,33 @@ impl<'w> WorkloadScenario<'w> {
             _ => return None,
         };
         let default = if lacks_client(system) { NO_WORKLOAD } else { "lin-kv" };
-        Some(Self { workload: workload.unwrap_or(default), nodes })
+        Some(Self { workload: workload.unwrap_or(default), model: None, nodes })
     }
 
     /// Undoes [`Self::name`].
     pub(crate) fn named(name: &'w Path) -> Option<Self> {
         let options = name.file_name()?.to_str()?;
-        let scenario = match name.parent()?.to_str()? {
+        let (subject, nodes) = match name.parent()?.to_str()? {
             MODULE_SYSTEM => {
                 let before_ending = options.strip_suffix(DURABLE_ENDING);
                 let is_durable = before_ending.is_some();
-                let (workload, count) = before_ending.unwrap_or(options).rsplit_once('-')?;
-                Self { workload, nodes: Nodes::Module { count: count.parse().ok()?, is_durable } }
+                let (subject, count) = before_ending.unwrap_or(options).rsplit_once('-')?;
+                (subject, Nodes::Module { count: count.parse().ok()?, is_durable })
             }
-            PROGRAMS_SYSTEM if let Some(workload) = options.strip_suffix(CALM_ENDING) => {
-                Self { workload, nodes: Nodes::ProgramsWithoutFaults }
+            PROGRAMS_SYSTEM if let Some(subject) = options.strip_suffix(CALM_ENDING) => {
+                (subject, Nodes::ProgramsWithoutFaults)
             }
             PROGRAMS_SYSTEM => {
                 let mut parts = options.split('+');
-                let workload = parts.next()?;
-                Self { workload, nodes: Nodes::Programs(FurtherFaults::of_names(parts)?) }
+                (parts.next()?, Nodes::Programs(FurtherFaults::of_names(parts)?))
             }
             _ => return None,
+        };
+        let scenario = match subject.split_once('@') {
+            Some((TRANSACTIONS, model)) => {
+                Self { workload: TRANSACTIONS, model: Some(IsolationModel::named(model)?), nodes }
+            }
+            _ => Self { workload: subject, model: None, nodes },
         };
         let has_none = scenario.workload == NO_WORKLOAD && scenario.system() == PROGRAMS_SYSTEM;
         (has_none || WORKLOADS.contains(&scenario.workload)).then_some(scenario)
@@ -98,6 +107,9 @@ impl<'w> WorkloadScenario<'w> {
 
     pub(crate) fn name(self) -> PathBuf {
         let mut name = format!("{}/{}", self.system(), self.workload);
+        if let Some(model) = self.model {
+            name += &format!("@{}", model.name());
+        }
         if let Nodes::Module { count, is_durable } = self.nodes {
             name += &format!("-{count}");
             if is_durable {
@@ -122,7 +134,11 @@ impl<'w> WorkloadScenario<'w> {
 
     /// Returns the text of the scenario's file. Replays compare its hash, so its fields must not change.
     pub(crate) fn text(self, system: &dyn AnySystem) -> String {
-        let Self { workload, nodes } = self;
+        let Self { workload, model, nodes } = self;
+        let mut load = json!({ "name": workload });
+        if let Some(model) = model {
+            load["model"] = model.name().into();
+        }
         let mut chaos = json!({ "for": Duration(nodes.time_of_faults()) });
         if let Nodes::Programs(further_faults) = nodes
             && let Some(kinds) = further_faults.with_default_kinds()
@@ -142,7 +158,7 @@ impl<'w> WorkloadScenario<'w> {
             system: self.system(),
             cluster: json!({ "nodes": nodes.count(system) }),
             settings: nodes.settings(),
-            workload: (workload != NO_WORKLOAD).then(|| json!({ "name": workload })),
+            workload: (workload != NO_WORKLOAD).then_some(load),
             chaos: has_chaos.then_some(chaos),
             duration: (!has_chaos).then(|| Duration(nodes.time_of_faults())),
         };
@@ -250,9 +266,12 @@ mod tests {
             ("wasi/lin-kv-5", Nodes::Module { count: 5, is_durable: false }),
             ("wasi/lin-kv-3-durable", Nodes::Module { count: 3, is_durable: true }),
         ] {
-            let scenario = WorkloadScenario { workload: "lin-kv", nodes };
+            let scenario = WorkloadScenario { workload: "lin-kv", model: None, nodes };
             assert_eq!(scenario.name(), Path::new(name));
             assert_eq!(WorkloadScenario::named(Path::new(name)), Some(scenario));
+            let model = Some(IsolationModel::ReadCommitted);
+            let with_model = WorkloadScenario { workload: TRANSACTIONS, model, nodes };
+            assert_eq!(WorkloadScenario::named(&with_model.name()), Some(with_model));
         }
     }
 
@@ -275,6 +294,7 @@ mod tests {
             "set",
             "programs/set-3",
             "programs/set+rust",
+            "programs/set@serializable",
             "wasi/set",
             "wasi/set-256",
             "my/programs/set",

@@ -369,6 +369,7 @@ fn code_in_the_guides_is_code_of_the_examples_and_the_template() {
     let programs = [
         "examples/engine.rs",
         "examples/tickets/test.rs",
+        "testkit/tests/simulation/transactions.rs",
         "tests/foreign/servers/tests/servers/etcd.rs",
     ];
     let source = source + &programs.map(read).concat();
@@ -380,6 +381,7 @@ fn code_in_the_guides_is_code_of_the_examples_and_the_template() {
         "docs/stores.md",
         "docs/programs.md",
         "docs/storage.md",
+        "docs/transactions.md",
     ]
     .map(read)
     .concat();

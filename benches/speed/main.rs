@@ -7,6 +7,7 @@
 mod bare_event_loop;
 mod commands;
 mod memory;
+mod transactions;
 
 use cpu_time::ProcessTime;
 use interregnum_sim::registry::PreparedScenario;
@@ -28,6 +29,12 @@ fn main() {
     let is_test = std::env::args().any(|arg| arg == "--test");
     if let Some(hours) = memory::requested_hours() {
         return memory::run(&*prepare(&memory::scenario(hours)));
+    }
+    if let Some(count) = transactions::requested_count() {
+        return transactions::run(count);
+    }
+    if std::env::args().any(|arg| arg == "transactions") {
+        return transactions::compare();
     }
     let scale = if is_test { 100 } else { 1 };
     println!("{:<44} {:>12} {:>14} {:>9}", "", "events", "events/CPU-s", "of bare");
@@ -53,6 +60,7 @@ fn main() {
     measure_short_runs(is_test, bare_rate);
     if !is_test {
         memory::compare();
+        transactions::compare();
         commands::compare(&[
             ("Paxos, 5 nodes, steady", steady_scenario(5, 60), 30),
             ("Paxos, fresh clusters", short_scenario(), 6_000),

@@ -59,7 +59,7 @@ pub(super) fn compare() {
 }
 
 /// Returns the peak memory of this process in KiB, if the operating system reports it.
-fn peak_kib() -> Option<u64> {
+pub(super) fn peak_kib() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let line = status.lines().find(|line| line.starts_with("VmHWM:"))?;
     line.split_whitespace().nth(1)?.parse().ok()

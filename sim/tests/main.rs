@@ -5,6 +5,7 @@ mod misbehaviour;
 mod old_syncs;
 mod processes;
 mod ready_made_checks;
+mod recorded_transactions;
 mod redirects;
 mod restarts;
 mod service;

@@ -37,4 +37,8 @@ pub(crate) enum Template {
     Patroni,
     /// A web service in Python with PostgreSQL, a queue in Redis, a worker and a mock. It needs no Rust.
     Backend,
+    /// The transactions of a real PostgreSQL, with a client in Python. It needs no Rust.
+    Postgres,
+    /// The transactions of a real MariaDB, with a client in Python. It needs no Rust.
+    Mariadb,
 }

@@ -1,8 +1,10 @@
 //! The options with which real programs or a module run without a scenario file.
 
 use crate::further_faults::FurtherFaults;
-use crate::workload::{DEFAULT_NODES, Nodes, WORKLOADS, WorkloadScenario};
+use crate::workload::{DEFAULT_NODES, Nodes, TRANSACTIONS, WORKLOADS, WorkloadScenario};
 use clap::Args as ClapArgs;
+use clap::builder::{PossibleValue, PossibleValuesParser};
+use interregnum_sim::check::transactions::IsolationModel;
 use std::path::PathBuf;
 
 const LACKS_MODULES: bool = !cfg!(feature = "wasi");
@@ -13,6 +15,10 @@ pub(crate) struct WorkloadArgs {
     /// Test your programs with this workload and random faults, in place of scenario files.
     #[arg(long, value_parser = WORKLOADS, conflicts_with = "paths", value_name = "NAME", hide = LACKS_WORKLOADS)]
     workload: Option<String>,
+    /// The isolation that txn-list-append demands. Default: that of the programs file, or else strict-serializable.
+    /// A scenario file has the field `workload.model` for this.
+    #[arg(long, value_parser = model_names(), conflicts_with = "paths", value_name = "NAME", hide = LACKS_WORKLOADS)]
+    model: Option<String>,
     /// The number of nodes that run the --module. Default: 3.
     #[arg(long, requires = "workload", conflicts_with = "paths", value_name = "N", hide = LACKS_MODULES)]
     #[arg(value_parser = clap::value_parser!(u8).range(1..=128))]
@@ -32,6 +38,13 @@ pub(crate) struct WorkloadArgs {
     pub(super) has_paths: bool,
 }
 
+fn model_names() -> PossibleValuesParser {
+    let mut names =
+        Vec::from_iter(IsolationModel::ALL.iter().map(|it| PossibleValue::new(it.name())));
+    names.push(PossibleValue::new("strong-serializable").hide(true));
+    PossibleValuesParser::new(names)
+}
+
 impl WorkloadArgs {
     /// Replaces the paths of scenarios by the name of the one that these options describe. `default` is the workload that
     /// follows from a programs file.
@@ -45,8 +58,11 @@ impl WorkloadArgs {
         if self.no_faults && !has_programs {
             return Err("`--no-faults` needs `--programs`\n");
         }
-        let Some(workload) = self.workload.as_deref().or(default.filter(|_| !self.has_paths))
-        else {
+        let workload = self.workload.as_deref().or(default.filter(|_| !self.has_paths));
+        if self.model.is_some() && workload != Some(TRANSACTIONS) {
+            return Err("`--model` needs `--workload txn-list-append`\n");
+        }
+        let Some(workload) = workload else {
             if !self.further_faults.is_empty() {
                 return Err(
                     "`--further-faults` needs `--programs`, and `--workload` if that file has a client\n",
@@ -79,7 +95,8 @@ impl WorkloadArgs {
             let names = self.further_faults.iter().map(String::as_str);
             Nodes::Programs(FurtherFaults::of_names(names).expect("the parser knows the names"))
         };
-        *paths = vec![WorkloadScenario { workload, nodes }.name()];
+        let model = self.model.as_deref().and_then(IsolationModel::named);
+        *paths = vec![WorkloadScenario { workload, model, nodes }.name()];
         Ok(())
     }
 }

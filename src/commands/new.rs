@@ -86,7 +86,7 @@ struct Example {
     files: &'static [TemplateFile],
     /// Their names in Debian 12.
     packages: &'static str,
-    /// `None` if it has no client.
+    /// `None` if it has no client, or if its programs file names the workload.
     workload: Option<&'static str>,
 }
 
@@ -129,6 +129,18 @@ const BACKEND: Example = Example {
     workload: None,
 };
 
+const POSTGRES: Example = Example {
+    files: files_in!("examples/programs/postgres/": "README.md", "programs.json", "prepare.sh", "start.sh", "client.py"),
+    packages: "postgresql-15 python3-psycopg2",
+    workload: None,
+};
+
+const MARIADB: Example = Example {
+    files: files_in!("examples/programs/mariadb/": "README.md", "programs.json", "prepare.sh", "my.cnf", "client.py"),
+    packages: "mariadb-server python3-pymysql",
+    workload: None,
+};
+
 /// Advice for crates that depend on a folder of this computer.
 const LOCAL_SOURCE_NOTE: &str = "it needs the source of Interregnum on this computer; for a crate that builds anywhere, \
      add --source and the URL of a git repository\n";
@@ -151,6 +163,8 @@ pub(crate) fn create_project(program: &Program, args: &NewArgs, io: &mut Io) -> 
         Template::Redis => copy_example(&REDIS, args, io),
         Template::Patroni => copy_example(&PATRONI, args, io),
         Template::Backend => copy_example(&BACKEND, args, io),
+        Template::Postgres => copy_example(&POSTGRES, args, io),
+        Template::Mariadb => copy_example(&MARIADB, args, io),
         Template::Nats => copy_example(&NATS, args, io),
     }
 }

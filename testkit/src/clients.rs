@@ -2,7 +2,27 @@
 
 use crate::reply_checks::ReplyTest;
 use crate::simulation::{NewCall, Turn};
+use interregnum_sim::check::transactions::Step;
 use interregnum_sim::prelude::*;
+
+impl Turn {
+    /// Returns a random transaction of up to four steps, for [`Simulation::isolates`](crate::Simulation::isolates). Three keys
+    /// are in use at a time, and a new one replaces the oldest after each eight requests.
+    #[must_use]
+    pub fn transaction(self) -> Vec<Step> {
+        let [length, choices @ ..] = self.random.to_le_bytes().map(u64::from);
+        let mut steps = Vec::new();
+        for (index, choice) in (0..=length % 4).zip(choices) {
+            let key = self.id / 8 + choice / 2 % 3;
+            if choice.is_multiple_of(2) {
+                steps.push(Step::Read { key });
+            } else {
+                steps.push(Step::Append { key, element: 10 * self.id + index });
+            }
+        }
+        steps
+    }
+}
 
 /// The requests of the clients.
 pub(crate) struct Turns<M: Machine> {

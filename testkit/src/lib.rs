@@ -118,6 +118,7 @@ mod verdict;
 
 pub use condition::Condition;
 pub use faults::WallClocks;
+pub use interregnum_sim::check::transactions::{IsolationModel, Step};
 // Only `interregnum-linux` names these items.
 #[doc(hidden)]
 pub use frontend::{Conventions, Frontend, RustTest};

@@ -10,6 +10,7 @@ use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_sim::cluster::{NodeCommand, OperatingSystem, RealPrograms};
 use interregnum_sim::internal::Profile;
 use interregnum_sim::scenario::AnyKind;
+use serde_json::{Map, Value};
 use std::fmt::Debug;
 use std::ops::Range;
 use std::sync::Arc;
@@ -41,7 +42,7 @@ pub(crate) struct ProgramNodes<M: Machine> {
     roles: Vec<&'static str>,
     /// The names of the commands, each after a kind and the indices of its nodes that have it.
     pub(crate) commands: Vec<(Option<&'static str>, Range<usize>, &'static str)>,
-    pub(crate) default_workload: Option<String>,
+    pub(crate) default_workload: Map<String, Value>,
 }
 
 /// # Properties of outputs
@@ -66,7 +67,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
                     kinds: Vec::new(),
                     roles: Vec::new(),
                     commands: Vec::new(),
-                    default_workload: None,
+                    default_workload: Map::new(),
                 }
             }
         };
@@ -106,11 +107,11 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         self
     }
 
-    /// Names the workload of planted bugs and of scenario files that name none, for a frontend that has workloads.
+    /// Sets fields of the workload for planted bugs and for scenario files that lack them, for a frontend that has workloads.
     #[doc(hidden)]
-    pub fn with_default_workload(mut self, name: Option<String>) -> Self {
+    pub fn with_default_workload(mut self, fields: Map<String, Value>) -> Self {
         if let Some(programs) = &mut self.programs {
-            programs.default_workload = name;
+            programs.default_workload = fields;
         }
         self
     }

@@ -12,6 +12,7 @@ use interregnum_core::{
     Assertion, Machine, MachineData, NodeId, NodeSet, ProcessId, Span, WallTime,
 };
 use interregnum_sim::check::PropertyKind::{Invariant, Liveness};
+use interregnum_sim::check::transactions::{Isolation, IsolationModel, Step, TransactionDecoder};
 use interregnum_sim::check::{
     Check, CheckRule, ClientsServed, PlantedBug, Property, PropertyKind, RoleTimeline,
 };
@@ -498,6 +499,23 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
                 ))
             },
         )
+    }
+
+    /// Requires that transactions on lists satisfy a model of isolation. `steps` returns the steps of a call, which
+    /// [`Turn::transaction`] can choose. `reads` returns the list of each read, or `None` if the reply is no commit. Name the
+    /// aborts in [`Self::refusals`]. A transaction that a client repeats must take effect at most once, and
+    /// each reply must have the reads of that attempt.
+    pub fn isolates(
+        self,
+        model: IsolationModel,
+        steps: fn(&M::Call) -> Vec<Step>,
+        reads: fn(&M::Reply) -> Option<Vec<Vec<u64>>>,
+    ) -> Self {
+        let demand = "means that the reads show no anomaly that the model forbids";
+        self.with_property(Invariant, "isolated", demand, move |property, own, _| {
+            let decoder = TransactionDecoder::<M>::new(steps, reads, own.is_refusal);
+            Box::new(Isolation::new(property, model, decoder, F::has_local_calls(own)))
+        })
     }
 
     /// Requires that `holds` becomes true within this time after the faults. It sees only the healed members, once all of them

@@ -86,8 +86,8 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
         self.resolved().node_kinds.clone()
     }
 
-    fn default_workload(&self) -> Option<&str> {
-        self.programs.as_ref()?.default_workload.as_deref()
+    fn default_workload(&self) -> serde_json::Map<String, Value> {
+        self.programs.as_ref().map(|programs| programs.default_workload.clone()).unwrap_or_default()
     }
 
     fn readiness(&self, setup: &Setup<'_, Self>) -> Option<Readiness<M>> {
@@ -298,9 +298,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         let own = self.resolved().scenario.clone().unwrap_or_else(|_| Scenario::new(self.name));
         let mut scenario = Scenario { mutant: Some(id.clone()), ..own };
         scenario.expect.observed = ExpectedResult::Violated;
-        if let Some(name) = self.default_workload() {
-            scenario.workload.insert("name".to_owned(), name.into());
-        }
+        scenario.workload.extend(self.default_workload());
         PlantedBug {
             id: id.leak(),
             bug: name,

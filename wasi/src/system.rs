@@ -9,7 +9,7 @@ use interregnum_sim::cluster::ProgramOutputs;
 use interregnum_sim::internal::Profile;
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Duration;
-use interregnum_workloads::{Callers, Clients, Kind, Load, PROPERTIES, SERVED, checks, grid};
+use interregnum_workloads::{ALL_PROPERTIES, Callers, Clients, Kind, Load, SERVED, checks, grid};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -80,7 +80,7 @@ impl System for WasiSystem {
     const SEAMS: &'static [&'static str] = &[DIRECTORY_SYNC];
 
     fn properties(&self) -> Vec<Property> {
-        [RUNS, LIMITS].into_iter().chain(PROPERTIES).collect()
+        [&[RUNS, LIMITS], ALL_PROPERTIES].concat()
     }
 
     fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<Node>, Vec<Mistake>> {

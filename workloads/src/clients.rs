@@ -5,6 +5,7 @@ use crate::fresh_keys::FreshKeys;
 use crate::habits::Habits;
 use crate::load::{Callers, Kind, Load};
 use crate::protocol::{Reply, Request};
+use crate::transactions::Generator;
 use interregnum_sim::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,6 +26,8 @@ pub struct Clients {
     habits: Habits,
     /// `None` if the clients use only the keys below `load.keys`.
     fresh_keys: Option<FreshKeys>,
+    /// `None` for other workloads than `txn-list-append`.
+    transactions: Option<Generator>,
     /// The key of the latest acknowledged update.
     updated_key: Option<u64>,
     /// The clients whose latest request had no result.
@@ -65,6 +68,7 @@ impl Clients {
             callers,
             habits: Habits::STEADY,
             fresh_keys: None,
+            transactions: None,
             updated_key: None,
             unserved: BTreeSet::new(),
             keys_to_read: BTreeSet::new(),
@@ -117,7 +121,7 @@ impl Clients {
         }
     }
 
-    fn choose_request(&self, client: Client, node: NodeId, rng: &mut SeededRng) -> Request {
+    fn choose_request(&mut self, client: Client, node: NodeId, rng: &mut SeededRng) -> Request {
         let key = self.habits.key(rng.word() % u64::from(self.load.keys));
         let choice = rng.word() % 16;
         let value = self.next_value;
@@ -159,6 +163,11 @@ impl Clients {
             (Kind::Set, ..) => Request::ReadElements,
             (Kind::Lock, ..) if self.unreleased.contains_key(&client) => Request::Release,
             (Kind::Lock, ..) => Request::Acquire { lease_ms: self.load.lease_ms() },
+            (Kind::TxnListAppend, ..) => {
+                let server = self.final_reads.as_ref().and_then(|reads| reads.server_of(client));
+                let generator = self.transactions.as_mut().expect("the run has begun");
+                Request::Txn(generator.next(server.unwrap_or(node), rng))
+            }
         }
     }
 
@@ -238,6 +247,16 @@ impl Clients {
             {
                 random_pause(pause.mul_div_floor(1, 8), rng)
             }
+            // A client that hurries to a server that is down only costs processor time.
+            (Request::Txn(_), _) if !reply.is_result_of(request) && !reply.is_conflict() => {
+                random_pause(pause, rng)
+            }
+            (Request::Txn(_), Some(_))
+                if self.transactions.as_ref().is_some_and(Generator::has_many_keys_to_read)
+                    && reply.is_result_of(request) =>
+            {
+                random_pause(pause.mul_div_floor(1, 8), rng)
+            }
             _ => self.habits.pause(random_pause(pause, rng), pause, now),
         }
     }
@@ -286,6 +305,10 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
         if let Callers::Local(nodes) = self.callers {
             self.habits = Habits::random(nodes.len(), context.rng());
         }
+        if self.load.name == Kind::TxnListAppend {
+            self.habits = Habits::of_transactions(context.rng());
+            self.transactions = Some(Generator::new(&self.load, context.rng()));
+        }
         self.fresh_keys.take_if(|_| !self.habits.has_fresh_keys);
         for client in 0..Workload::<M>::clients(self) {
             let pause = random_pause(self.load.pause.0, context.rng());
@@ -307,6 +330,11 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
         }
         let id = context.call(client, ProcessId::main(node), request);
         let is_calm = self.calm_since.is_some();
+        if let Some(generator) = &mut self.transactions
+            && let Request::Txn(transaction) = request.without_server()
+        {
+            generator.unread.on_request(id, transaction.steps(), is_calm);
+        }
         self.open.insert(id, (request, node, is_calm));
         self.latest.insert(client, id);
         self.next_value += 1;
@@ -336,6 +364,9 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
             && reply.is_result_of(request)
         {
             final_reads.on_result(source, key);
+        }
+        if let Some(generator) = &mut self.transactions {
+            generator.unread.on_reply(id, source, reply);
         }
         self.follow_outages(client, reply.is_result_of(request));
         if reply.is_update() {

@@ -76,7 +76,8 @@ impl FinalReads {
         if !request.is_read() {
             return request;
         }
-        let server = self.next_server(client);
+        let server = self.server_of(client);
+        *self.turns.entry(client).or_default() += 1;
         if request.key().is_some() {
             let Some(key) = self.next_key(server.unwrap_or(node), now) else { return request };
             request = Request::Read { key };
@@ -84,14 +85,10 @@ impl FinalReads {
         server.map_or(request, |server| request.with_server(server))
     }
 
-    fn next_server(&mut self, client: Client) -> Option<NodeId> {
-        if self.servers.is_empty() {
-            return None;
-        }
-        let turn = self.turns.entry(client).or_insert(client.0 as usize);
-        let server = self.servers[*turn % self.servers.len()];
-        *turn += 1;
-        Some(server)
+    /// Returns the server that the next read of a client will prefer.
+    pub(crate) fn server_of(&self, client: Client) -> Option<NodeId> {
+        let turn = client.0 as usize + self.turns.get(&client).copied().unwrap_or(0);
+        Some(self.servers[turn.checked_rem(self.servers.len())?])
     }
 
     fn next_key(&mut self, node: NodeId, now: TrueTime) -> Option<u64> {

@@ -67,6 +67,12 @@ impl Habits {
         }
     }
 
+    /// Only transactions that overlap test their isolation, so they come in bursts or with short pauses.
+    pub(crate) fn of_transactions(rng: &mut SeededRng) -> Self {
+        let haste = rng.choose(&HASTES).copied().unwrap_or(1);
+        Self { has_bursts: haste < 8 || rng.word().is_multiple_of(2), haste, ..Self::STEADY }
+    }
+
     pub(crate) const fn count_uncertain_update(&mut self) {
         self.uncertain_update_count += 1;
         if self.uncertain_update_count >= MAX_UNCERTAIN_UPDATES {

@@ -82,6 +82,8 @@ fn value_of(request: Request, reply: Option<&Reply>) -> Value {
         (Request::Write { key, value }, _) => json!([key, value]),
         (Request::Cas { key, from, to }, _) => json!([key, [from, to]]),
         (Request::Add(value) | Request::Broadcast(value) | Request::Echo(value), _) => json!(value),
+        (Request::Txn(transaction), Some(Reply::TxnOk { reads, .. })) => transaction.to_json(reads),
+        (Request::Txn(transaction), _) => transaction.to_json(&[]),
         (_, Some(Reply::Elements(values) | Reply::Messages(values))) => json!(values),
         (_, Some(Reply::AcquireOk { token })) => json!(token),
         (_, Some(Reply::GenerateOk(id))) => serde_json::from_str(&id.0).unwrap_or_default(),

@@ -8,6 +8,7 @@
 //! | `load` | the field `workload` of a scenario |
 //! | `clients` | the choice of requests and of their times |
 //! | `final_reads` | the servers and keys that the reads after the faults ask for |
+//! | `transactions` | the requests of `txn-list-append` |
 //! | `checks` | the properties |
 
 mod checks;
@@ -18,6 +19,7 @@ mod habits;
 mod history;
 mod load;
 mod protocol;
+mod transactions;
 
 /// Items for the other crates of this project. They may change in any release.
 #[doc(hidden)]
@@ -25,10 +27,11 @@ pub mod internal {
     pub use crate::checks::checks_never_naming;
 }
 
-pub use checks::{PROPERTIES, PROTOCOL, SERVED, checks};
+pub use checks::{ALL_PROPERTIES, PROPERTIES, PROTOCOL, SERVED, checks};
 pub use clients::Clients;
 pub use history::History;
 pub use load::{Callers, Kind, Load};
 pub use protocol::{
     Message, Printed, Reply, Request, SETUP_CLIENT, Text, grid, parse_line, request_line,
 };
+pub use transactions::Transaction;

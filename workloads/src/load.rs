@@ -1,6 +1,7 @@
 //! The settings of a workload.
 
 use interregnum_core::{NodeSet, Span};
+use interregnum_sim::check::transactions::IsolationModel;
 use interregnum_sim::scenario::{Duration, Mistake, Scenario};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -22,16 +23,19 @@ pub enum Kind {
     Set,
     /// No two clients may hold the lock at the same time.
     Lock,
+    /// Transactions that append to lists and read them must satisfy `workload.model`.
+    TxnListAppend,
 }
 
 impl Kind {
     /// The names in scenarios and on the command line.
-    pub const NAMES: &[&str] = &["echo", "unique-ids", "broadcast", "lin-kv", "set", "lock"];
+    pub const NAMES: &[&str] =
+        &["echo", "unique-ids", "broadcast", "lin-kv", "set", "lock", "txn-list-append"];
 
     /// Returns the fewest clients that put the workload's properties to the test.
     #[must_use]
     pub const fn min_clients(self) -> u32 {
-        if matches!(self, Self::Lock) { 2 } else { 1 }
+        if matches!(self, Self::Lock | Self::TxnListAppend) { 2 } else { 1 }
     }
 }
 
@@ -49,7 +53,8 @@ pub struct Load {
     pub pause: Duration,
     /// The time after which a client gives up. The outcome of its request is then unknown.
     pub timeout: Duration,
-    /// The number of keys, for `lin-kv`. If a test of programs does not set it, some seeds use 100 further keys.
+    /// The number of keys, for `lin-kv`. If a test of programs does not set it, some seeds use 100 further keys. For
+    /// `txn-list-append`, the most keys that are in use at a time.
     #[schemars(range(max = 1_000))]
     pub keys: u32,
     /// The time for which a client asks for the lock, for `lock`. It should be longer than a failover.
@@ -57,6 +62,14 @@ pub struct Load {
     /// For `set` and `broadcast`: if true, the run fails if a read has returned an element that was never acknowledged, and
     /// the final reads lack it. Otherwise the result has a note.
     pub fail_on_dirty_reads: bool,
+    /// The isolation that the store promises, for `txn-list-append`.
+    pub model: IsolationModel,
+    /// The most steps of a transaction, for `txn-list-append`.
+    #[schemars(range(max = 8), extend("x-size-in" = "txn-list-append"))]
+    pub steps: u32,
+    /// The most appends to one key, for `txn-list-append`. A new key then takes its place.
+    #[schemars(range(max = 1_000), extend("x-size-in" = "txn-list-append"))]
+    pub appends: u32,
 }
 
 impl Default for Load {
@@ -69,6 +82,9 @@ impl Default for Load {
             keys: 5,
             lease: Duration(Span::secs(5)),
             fail_on_dirty_reads: false,
+            model: IsolationModel::default(),
+            steps: 5,
+            appends: 32,
         }
     }
 }
@@ -82,12 +98,14 @@ impl Load {
     pub fn check(&self, scenario: &Scenario) -> Result<(), Vec<Mistake>> {
         // A reduction drops every field that has a default, and would send the nodes requests that they do not know.
         if !scenario.workload.contains_key("name") {
-            let text = "expected a `name`: echo, unique-ids, broadcast, lin-kv, set or lock";
+            let text = format!("expected a `name`, one of: {}", Kind::NAMES.join(", "));
             return Err(vec![Mistake::new("workload", text)]);
         }
         let zeros = [
             ("clients", self.clients == 0),
             ("keys", self.keys == 0),
+            ("steps", self.steps == 0),
+            ("appends", self.appends == 0),
             ("timeout", self.timeout.0 == Span::ZERO),
             ("pause", self.pause.0 == Span::ZERO),
             ("lease", self.lease.0 == Span::ZERO),

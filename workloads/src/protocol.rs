@@ -1,6 +1,8 @@
 //! The lines of Maelstrom's protocol: messages between nodes, and the requests of clients with their replies.
 
+use crate::transactions::{Transaction, parse_steps};
 use interregnum_core::{CallId, NodeId, StableHash};
+use interregnum_sim::check::transactions::Step;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
@@ -33,6 +35,8 @@ pub enum Request {
     ReadMessagesFrom { server: NodeId },
     ReadFrom { key: u64, server: NodeId },
     ReadElementsFrom { server: NodeId },
+    Txn(Transaction),
+    TxnFrom { transaction: Transaction, server: NodeId },
 }
 
 /// A reply to a client. Fingerprints depend on the order of the variants.
@@ -60,6 +64,11 @@ pub enum Reply {
         token: Option<u64>,
     },
     ReleaseOk,
+    /// `reads` has one list for each read among the steps.
+    TxnOk {
+        steps: Vec<Step>,
+        reads: Vec<Vec<u64>>,
+    },
 }
 
 /// Text that a node has printed. `Debug` prints it as it is, but on one line.
@@ -172,11 +181,16 @@ impl Request {
             Self::Add(_) => "add",
             Self::Acquire { .. } => "acquire",
             Self::Release => "release",
+            Self::Txn(_) | Self::TxnFrom { .. } => "txn",
         }
     }
 
-    pub(crate) const fn is_read(self) -> bool {
-        matches!(self.without_server(), Self::ReadMessages | Self::Read { .. } | Self::ReadElements)
+    pub(crate) fn is_read(self) -> bool {
+        match self.without_server() {
+            Self::ReadMessages | Self::Read { .. } | Self::ReadElements => true,
+            Self::Txn(transaction) => transaction.only_reads(),
+            _ => false,
+        }
     }
 
     pub(crate) const fn key(self) -> Option<u64> {
@@ -187,11 +201,14 @@ impl Request {
     }
 
     /// Lets a read prefer this server. Other requests stay as they are.
-    pub(crate) const fn with_server(self, server: NodeId) -> Self {
+    pub(crate) fn with_server(self, server: NodeId) -> Self {
         match self {
             Self::ReadMessages => Self::ReadMessagesFrom { server },
             Self::Read { key } => Self::ReadFrom { key, server },
             Self::ReadElements => Self::ReadElementsFrom { server },
+            Self::Txn(transaction) if transaction.only_reads() => {
+                Self::TxnFrom { transaction, server }
+            }
             _ => self,
         }
     }
@@ -203,6 +220,7 @@ impl Request {
             Self::ReadMessagesFrom { .. } => Self::ReadMessages,
             Self::ReadFrom { key, .. } => Self::Read { key },
             Self::ReadElementsFrom { .. } => Self::ReadElements,
+            Self::TxnFrom { transaction, .. } => Self::Txn(transaction),
             _ => self,
         }
     }
@@ -213,6 +231,7 @@ impl Request {
         match self {
             Self::ReadMessagesFrom { server }
             | Self::ReadFrom { server, .. }
+            | Self::TxnFrom { server, .. }
             | Self::ReadElementsFrom { server } => Some(server),
             _ => None,
         }
@@ -241,6 +260,9 @@ impl Request {
             Self::Cas { key, from, to } => json!({ "key": key, "from": from, "to": to }),
             Self::Add(element) => json!({ "element": element }),
             Self::Acquire { lease_ms } => json!({ "lease_ms": lease_ms }),
+            Self::Txn(transaction) | Self::TxnFrom { transaction, .. } => {
+                json!({ "txn": transaction.to_json(&[]) })
+            }
         };
         body["type"] = self.name().into();
         if let Some(server) = server {
@@ -339,6 +361,10 @@ fn parse_reply(head: &ReplyBody<'_>, body: &str) -> Option<Reply> {
         "add_ok" => Reply::AddOk,
         "acquire_ok" => Reply::AcquireOk { token: Option::deserialize(&fields()?["token"]).ok()? },
         "release_ok" => Reply::ReleaseOk,
+        "txn_ok" => {
+            let (steps, reads) = parse_steps(&fields()?["txn"])?;
+            Reply::TxnOk { steps, reads }
+        }
         "read_ok" => match fields()?.get("messages") {
             // Go prints an empty list as `null`.
             Some(messages) => {
@@ -365,8 +391,9 @@ impl Reply {
     const ABORTED: u64 = 14;
     pub(crate) const MISSING_KEY: u64 = 20;
     pub(crate) const OTHER_VALUE: u64 = 22;
+    const CONFLICT: u64 = 30;
     /// The other codes that promise that a request has no effect.
-    const REFUSALS: [u64; 7] = [1, 10, 11, 12, 14, 21, 30];
+    const REFUSALS: [u64; 7] = [1, 10, 11, 12, 14, 21, Self::CONFLICT];
 
     /// Returns the error 14, which promises that the request has no effect. Unlike 11, it does not say that a lock is taken.
     #[must_use]
@@ -381,11 +408,20 @@ impl Reply {
     }
 
     /// Returns true if the request has changed the state of the service, other than by a release.
-    pub(crate) const fn is_update(&self) -> bool {
-        matches!(
-            self,
-            Self::AddOk | Self::BroadcastOk | Self::WriteOk | Self::CasOk | Self::AcquireOk { .. }
-        )
+    pub(crate) fn is_update(&self) -> bool {
+        match self {
+            Self::AddOk
+            | Self::BroadcastOk
+            | Self::WriteOk
+            | Self::CasOk
+            | Self::AcquireOk { .. } => true,
+            Self::TxnOk { steps, .. } => steps.iter().any(|step| !step.is_read()),
+            _ => false,
+        }
+    }
+
+    pub(crate) const fn is_conflict(&self) -> bool {
+        matches!(self, Self::Error { code: Self::CONFLICT, .. })
     }
 
     pub(crate) fn is_refusal(&self) -> bool {
@@ -436,6 +472,10 @@ impl Reply {
                 "`acquire_ok` with a number or nothing in `token`",
             ),
             Request::Release => (matches!(self, Self::ReleaseOk), "`release_ok`"),
+            Request::Txn(transaction) | Request::TxnFrom { transaction, .. } => (
+                matches!(self, Self::TxnOk { steps, .. } if *steps == transaction.steps()),
+                "`txn_ok` with the steps of the request in `txn`, and a list of numbers in each read",
+            ),
         };
         if fits || matches!(self, Self::Error { .. }) { None } else { Some(form) }
     }
@@ -482,6 +522,28 @@ mod tests {
     }
 
     #[test]
+    fn a_transaction_comes_back_with_its_own_steps_and_with_lists() {
+        let mut transaction = Transaction::default();
+        transaction.push_read(4);
+        transaction.push_append(4, 3);
+        let request = Request::Txn(transaction);
+        assert!(
+            request.line(CallId(1), NodeId(0)).contains(r#""txn":[["r",4,null],["append",4,3]]"#)
+        );
+        for (steps, fits) in [
+            (r#"[["r",4,[1,2]],["append",4,3]]"#, true),
+            (r#"[["r",4,null],["append",4,3]]"#, true),
+            (r#"[["r",4,[]]]"#, false),
+            (r#"[["r",5,[]],["append",4,3]]"#, false),
+            (r#"[["r",4,["1"]],["append",4,3]]"#, false),
+            (r#"[["r",4],["append",4,3]]"#, false),
+        ] {
+            let fields = format!(r#""type":"txn_ok","txn":{steps}"#);
+            assert_eq!(parse(request, &fields).1.is_none(), fits, "{steps}");
+        }
+    }
+
+    #[test]
     fn a_client_program_may_only_reply() {
         let mistake = |line: &str| parse_line(line.as_bytes(), 0).unwrap_err();
         assert!(mistake("connected").starts_with("prints something other than one reply"));
@@ -495,8 +557,8 @@ mod tests {
         #[test]
         fn a_line_reaches_only_the_receiver_that_it_names(
             dest in string_regex("[nc][0-9]{1,4}|\\PC{0,3}").unwrap(),
-            kind in string_regex("(echo|generate|read|cas|acquire)_ok|error|\\PC{0,3}").unwrap(),
-            fields in string_regex(r#"(,"(value|messages|token|code|text|id|echo|in_reply_to)":(7|-1|1e99|null|\[7\]|"é"|\{\}|\PC)){0,3}"#).unwrap(),
+            kind in string_regex("(echo|generate|read|cas|acquire|txn)_ok|error|\\PC{0,3}").unwrap(),
+            fields in string_regex(r#"(,"(value|messages|token|code|text|id|echo|txn|in_reply_to)":(7|-1|1e99|null|\[7\]|\[\["(r|append)"(,7|,-1|,null|,\[7\]){0,3}\]\]|"é"|\{\}|\PC)){0,3}"#).unwrap(),
         ) {
             let line = format!(r#"{{"src":"n0","dest":"{dest}","body":{{"type":"{kind}"{fields}}}}}"#);
             match parse_line(line.as_bytes(), 3) {

@@ -433,6 +433,13 @@ impl Explanation {
             story.moments.insert(place, Moment { evidence: Some(String::new()), ..failure });
             explanation.story = Some(story);
         }
+        for edge in outcome.cycle_of_transactions().iter().rev() {
+            let sentence = format!("{} comes before {}: {}.", edge.from, edge.to, edge.reason);
+            if let Some(story) = &mut explanation.story {
+                story.notes.insert(0, sentence.clone());
+            }
+            explanation.leads.insert(0, sentence);
+        }
         let is_chosen = |line: &&TraceLine| {
             steps.step_of_line.get(&line.line).is_some_and(|step| chosen.contains(step))
         };

@@ -16,6 +16,7 @@ mod losses;
 mod programs;
 mod runs_ahead;
 mod search;
+mod sizes;
 mod steps;
 
 use crate::campaign::run_once;

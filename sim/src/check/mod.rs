@@ -28,6 +28,7 @@ mod rule;
 mod still_cluster;
 mod strict_linearizability;
 mod sufficient_sets;
+pub mod transactions;
 mod view;
 
 pub use agreement::{Agreement, ValueExtractor};

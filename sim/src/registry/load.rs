@@ -47,8 +47,10 @@ pub fn load_scenario(
     {
         scenario.cluster.nodes = count.saturating_add(scenario.members().spares);
     }
-    if let Some(name) = registry.find(&scenario.system).and_then(AnySystem::default_workload) {
-        scenario.workload.entry("name".to_owned()).or_insert_with(|| name.into());
+    if let Some(system) = registry.find(&scenario.system) {
+        for (field, value) in system.default_workload() {
+            scenario.workload.entry(field).or_insert(value);
+        }
     }
     for mistake in validate(&scenario, registry) {
         reader.add(mistake);

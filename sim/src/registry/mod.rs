@@ -104,10 +104,10 @@ pub trait AnySystem: Send + Sync {
         Vec::new()
     }
 
-    /// Returns the value of `workload.name` for a scenario file that has none.
+    /// Returns the fields of `workload` that a scenario file gets if it lacks them.
     #[doc(hidden)]
-    fn default_workload(&self) -> Option<&str> {
-        None
+    fn default_workload(&self) -> serde_json::Map<String, Value> {
+        serde_json::Map::new()
     }
 
     /// Returns true if some nodes run real programs. A run then takes seconds, and has logs and files.

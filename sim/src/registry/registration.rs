@@ -237,7 +237,7 @@ impl<S: System> AnySystem for Registration<S> {
         self.system.operating_system().is_some()
     }
 
-    fn default_workload(&self) -> Option<&str> {
+    fn default_workload(&self) -> serde_json::Map<String, Value> {
         self.system.default_workload()
     }
 

@@ -10,7 +10,8 @@ pub use violation::{QuotedLine, Statement};
 use super::outcome::{Caveat, Outcome, PropertyOutcome, TraceLine, Violation};
 use super::traced::{Detail, TracedEvent};
 use crate::check::assertions::SOMETIMES;
-use crate::check::{Curve, Finding, HighlightKind, HolderTerm, Property, RoleLane};
+use crate::check::transactions::CycleEdge;
+use crate::check::{Curve, Finding, HighlightKind, HolderTerm, Property, ReportTable, RoleLane};
 use crate::cluster::call_id;
 use crate::cluster::event::{Client, CrashCause, DiskResult, DropCause, EventKind};
 use crate::scenario::Mistake;
@@ -68,6 +69,15 @@ impl Violation {
     #[must_use]
     pub fn has_definition(&self) -> bool {
         self.formula != self.name && self.formula != Property::ONLY_CHECKED
+    }
+}
+
+impl Outcome {
+    /// Returns the cycle of transactions that has failed the run. It is empty for other runs.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn cycle_of_transactions(&self) -> Vec<CycleEdge> {
+        self.tables.iter().flat_map(ReportTable::to_cycle).collect()
     }
 }
 

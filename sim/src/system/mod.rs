@@ -267,10 +267,10 @@ pub trait System: Send + Sync + 'static {
         Vec::new()
     }
 
-    /// Returns the value of `workload.name` for a scenario file that has none.
+    /// Returns the fields of `workload` that a scenario file gets if it lacks them.
     #[doc(hidden)]
-    fn default_workload(&self) -> Option<&str> {
-        None
+    fn default_workload(&self) -> serde_json::Map<String, Value> {
+        serde_json::Map::new()
     }
 
     /// Tells which nodes are still recovering. The calm phase heals enough others, or else all nodes.

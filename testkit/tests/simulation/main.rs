@@ -11,6 +11,7 @@ mod kinds;
 mod named_faults;
 mod properties;
 mod recovery;
+mod transactions;
 
 use interregnum_sim::check::CallsAnswered;
 use interregnum_sim::run::verdict::{Verdict, judge};

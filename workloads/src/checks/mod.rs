@@ -7,6 +7,7 @@ mod early_service;
 mod key_value;
 mod lock;
 mod service;
+mod transactions;
 mod unique_ids;
 
 use crate::load::{Callers, Kind, Load};
@@ -31,7 +32,7 @@ const ECHOED: Property = Property::invariant(
 );
 
 /// The properties of all workloads.
-pub const PROPERTIES: [Property; 11] = [
+pub const ALL_PROPERTIES: &[Property] = &[
     PROTOCOL,
     ECHOED,
     unique_ids::UNIQUE,
@@ -43,7 +44,12 @@ pub const PROPERTIES: [Property; 11] = [
     Set::COMPLETE,
     lock::EXCLUSIVE,
     lock::FENCED,
+    transactions::ISOLATED,
+    transactions::DURABLE,
 ];
+
+/// The properties of all workloads but `txn-list-append`.
+pub const PROPERTIES: [Property; 11] = *ALL_PROPERTIES.first_chunk().expect("there are more");
 
 /// Returns the checks of a workload. The calm phase must last [`Load::calm_bound`].
 #[must_use]
@@ -68,18 +74,21 @@ pub fn checks_never_naming<M: Machine<Call = Request, Reply = Reply>>(
     let service = service::Service::new(load.name, callers, load.calm_bound(recovery)).into_check();
     let coverage = coverage::Coverage::new(callers, load.keys).into_check();
     let early_service = early_service::EarlyService::default().into_check();
-    let own = match load.name {
-        Kind::Echo => Echoes::default().into_check(),
-        Kind::UniqueIds => unique_ids::UniqueIds::default().into_check(),
-        Kind::Broadcast => {
-            Elements::<Broadcast>::new(load, callers, unnamed, recovery).into_check()
-        }
-        Kind::LinKv => key_value::check(),
-        Kind::Set => Elements::<Set>::new(load, callers, unnamed, recovery).into_check(),
-        Kind::Lock => lock::Holders::new(callers).into_check(),
-    };
     // The first failure counts, and a wrong result is worse than a lack of service.
-    vec![forms, own, service, coverage, early_service]
+    let mut all = vec![forms];
+    match load.name {
+        Kind::Echo => all.push(Echoes::default().into_check()),
+        Kind::UniqueIds => all.push(unique_ids::UniqueIds::default().into_check()),
+        Kind::Broadcast => {
+            all.push(Elements::<Broadcast>::new(load, callers, unnamed, recovery).into_check());
+        }
+        Kind::LinKv => all.push(key_value::check()),
+        Kind::Set => all.push(Elements::<Set>::new(load, callers, unnamed, recovery).into_check()),
+        Kind::Lock => all.push(lock::Holders::new(callers).into_check()),
+        Kind::TxnListAppend => all.extend(transactions::checks(load, callers, recovery)),
+    }
+    all.extend([service, coverage, early_service]);
+    all
 }
 
 /// A calm phase that has healed enough nodes to serve.
@@ -122,6 +131,7 @@ struct OpenRequests(BTreeMap<CallId, (Request, NodeId, TrueTime)>);
 
 /// The first reply to a request.
 struct Exchange<'e> {
+    id: CallId,
     client: Client,
     /// The request without its preferred server.
     request: Request,
@@ -147,6 +157,7 @@ impl OpenRequests {
             Event::Answered { client, id, reply } => {
                 let (request, node, asked_at) = self.0.remove(&id)?;
                 Some(Exchange {
+                    id,
                     client,
                     request: request.without_server(),
                     server: request.server(),
@@ -186,9 +197,11 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Forms {
                 Reply::Other(body) => body.quoted(),
                 reply => Text(format!("{reply:?}").into()).quoted(),
             };
-            judge.fail(
-                exchange.failure(&PROTOCOL, format!("does not reply with {form}; found {found}")),
-            );
+            let mut text = format!("does not reply with {form}; found {found}");
+            if let Request::Txn(transaction) = exchange.request {
+                text += &format!(" for the request `{}`", transaction.to_json(&[]));
+            }
+            judge.fail(exchange.failure(&PROTOCOL, text));
         }
     }
 }

@@ -10,7 +10,8 @@ pub const SERVED: Property = Property::liveness(
     "W9",
     "clients are answered again after faults",
     "within `settings.recovery` after the faults, each healed node gives a result; for `lin-kv`, `set` and client programs, each \
-     kind of request gets one from any node; for `lock`, any client acquires it, and has one lease more for that",
+     kind of request gets one from any node; for `lock`, any client acquires it, and has one lease more for that; for \
+     `txn-list-append`, a transaction with an append commits",
 );
 
 pub(super) struct Service {
@@ -59,6 +60,7 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Service {
                 Kind::LinKv => vec![("read", None), ("write", None), ("cas", None)],
                 Kind::Set => vec![("read", None), ("add", None)],
                 Kind::Lock => vec![("acquire", None)],
+                Kind::TxnListAppend => vec![("txn", None)],
             };
         }
         let Some(exchange) = self.requests.follow(event, view.now()) else { return };
@@ -70,6 +72,9 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Service {
         if is_in_time && is_result {
             let was_waiting = !self.awaited.is_empty();
             if self.kind == Kind::Lock && exchange.reply.is_refusal() {
+                return;
+            }
+            if self.kind == Kind::TxnListAppend && !exchange.reply.is_update() {
                 return;
             }
             self.awaited.retain(|(name, node)| {
@@ -96,6 +101,9 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Service {
             let lack = match node {
                 Some(node) => format!("{node} gives no result for `{name}`"),
                 None if self.kind == Kind::Lock => "no client acquires the lock".to_owned(),
+                None if self.kind == Kind::TxnListAppend => {
+                    "no transaction with an append commits".to_owned()
+                }
                 None => format!("no node gives a result for `{name}`"),
             };
             let waited = view.now().since(since).min(self.bound);

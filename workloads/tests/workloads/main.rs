@@ -1,6 +1,7 @@
 //! The workloads catch planted bugs, and pass sound stores, with both kinds of callers.
 
 mod store;
+mod transactions;
 mod worst_servers;
 
 use interregnum_sim::check::Finding;

@@ -10,14 +10,15 @@ use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{Duration, SeamTrigger};
 use interregnum_testkit::{Conventions, Frontend, Simulation};
 use interregnum_workloads::internal::checks_never_naming;
-use interregnum_workloads::{Callers, Clients, Kind, Load, PROPERTIES, SERVED};
+use interregnum_workloads::{ALL_PROPERTIES, Callers, Clients, Kind, Load, SERVED};
 use schemars::JsonSchema;
 use serde::Deserialize;
+use serde_json::{Map, Value};
 use std::slice;
 
 type ProgramsSystem = Simulation<Process, Cli>;
 
-pub(super) fn system_of(kinds: &[InstalledKind], workload: Option<String>) -> ProgramsSystem {
+pub(super) fn system_of(kinds: &[InstalledKind], workload: Map<String, Value>) -> ProgramsSystem {
     let node_kinds = kinds.iter().map(|installed| installed.kind.clone()).collect();
     let installed = kinds.to_vec();
     let has_client = kinds.iter().any(|installed| installed.kind.is_client);
@@ -77,7 +78,7 @@ impl Frontend<Process> for Cli {
     const SOURCE: &'static str = "the file of `--programs`";
 
     const SEAMS: &'static [&'static str] = &[SeamTrigger::SEND, SeamTrigger::REPLY];
-    const PROPERTIES: &'static [Property] = &PROPERTIES;
+    const PROPERTIES: &'static [Property] = ALL_PROPERTIES;
     const SERVICE: Option<&'static Property> = Some(&SERVED);
 
     fn has_clients(system: &ProgramsSystem) -> bool {
@@ -192,7 +193,7 @@ mod tests {
         ]);
         let client = json!({ "count": 1, "command": ["true"] });
         let file = json!({ "version": 1, "servers": servers, "client": client }).to_string();
-        system_of(&Programs::read(file.as_bytes(), Path::new("/"), &[]).unwrap().kinds, None)
+        system_of(&Programs::read(file.as_bytes(), Path::new("/"), &[]).unwrap().kinds, Map::new())
     }
 
     #[test]

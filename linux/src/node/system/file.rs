@@ -1,5 +1,6 @@
 //! The file of `--programs`, as it is written.
 
+use interregnum_sim::check::transactions::IsolationModel;
 use interregnum_sim::scenario::{AnyKind, Duration};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -27,6 +28,9 @@ pub(super) struct ProgramsFile {
     /// The workload of the client if the command line or a scenario names none, such as `lin-kv`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) workload: Option<String>,
+    /// The isolation that the servers promise for `txn-list-append`, if the command line or a scenario names none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) model: Option<IsolationModel>,
     /// Checks, load and tasks of an operator. They run on the last node, of which faults hit only the links.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) commands: Option<CommandNode>,

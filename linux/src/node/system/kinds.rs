@@ -96,6 +96,9 @@ impl ProgramReader<'_> {
 
     fn check_workload(&mut self, file: &ProgramsFile) {
         let has_bugs = file.servers.iter().any(|server| !server.planted_bugs.is_empty());
+        if file.model.is_some() && file.client.is_none() {
+            self.report("model", "a model is for the transactions of a `client`");
+        }
         match &file.workload {
             Some(name) if !Kind::NAMES.contains(&name.as_str()) => {
                 let help = suggest_name(name, "the workloads", Kind::NAMES.iter().copied());

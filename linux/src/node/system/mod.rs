@@ -19,10 +19,12 @@ use definition::system_of;
 use file::ProgramsFile;
 use interregnum_core::Fingerprint;
 use interregnum_core::FingerprintHasher;
+use interregnum_sim::check::transactions::IsolationModel;
 use interregnum_sim::registry::{AnySystem, register};
 use interregnum_sim::scenario::{LocatedMistake, ScenarioReader};
 use kinds::InstalledKind;
 use programs::ProgramReader;
+use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
@@ -31,6 +33,7 @@ use std::path::{Path, PathBuf};
 pub struct Programs {
     kinds: Vec<InstalledKind>,
     workload: Option<String>,
+    model: Option<IsolationModel>,
     hashes: Vec<(String, Fingerprint)>,
     folders: BTreeSet<PathBuf>,
 }
@@ -82,7 +85,13 @@ impl Programs {
         hashes.sort();
         let fields = serde_json::to_string(&file).unwrap_or_default();
         hashes.push((Self::FIELDS.to_owned(), Fingerprint::of(fields.as_str())));
-        Ok(Self { kinds, workload: file.workload, hashes, folders: reader.folders })
+        Ok(Self {
+            kinds,
+            workload: file.workload,
+            model: file.model,
+            hashes,
+            folders: reader.folders,
+        })
     }
 
     /// The name that stands for the content of the file itself in [`Self::hashes`].
@@ -117,12 +126,23 @@ impl Programs {
     // it, so the tests of users do not wait for that.
     #[inline]
     pub fn into_system(self) -> Box<dyn AnySystem> {
-        register(system_of(&self.kinds, self.workload))
+        register(system_of(&self.kinds, self.default_workload()))
+    }
+
+    fn default_workload(&self) -> Map<String, Value> {
+        let mut fields = Map::new();
+        if let Some(name) = self.workload() {
+            fields.insert("name".to_owned(), name.into());
+        }
+        if let Some(model) = self.model {
+            fields.insert("model".to_owned(), model.name().into());
+        }
+        fields
     }
 
     /// Returns the JSON schema of the file.
     #[must_use]
-    pub fn schema() -> serde_json::Value {
+    pub fn schema() -> Value {
         let mut schema = schemars::schema_for!(ProgramsFile).to_value();
         schema.sort_all_objects();
         schema

@@ -133,7 +133,10 @@ impl<'t> ServerStory<'_, 't> {
         if restarting.is_empty() {
             notes = self.add_silences(&mut draft, !named.is_empty());
         }
-        self.add_further_lines(told_faults, &mut draft);
+        // Without a fault, a cycle of transactions is the whole story, and the lines of a start would only hide it.
+        if !told_faults.is_empty() || self.outcome.cycle_of_transactions().is_empty() {
+            self.add_further_lines(told_faults, &mut draft);
+        }
         notes.extend(self.ways_to_go_on(told_faults, &draft));
         draft.moments.sort_by_key(|(place, moment)| (moment.at_ns, *place));
         draft.moments.dedup_by(|(_, later), (_, earlier)| {

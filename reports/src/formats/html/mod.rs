@@ -11,12 +11,14 @@
 //!     distributions the measures of many seeds   |
 //!     run           one run  <-------------------'
 //!       player          as a story, with a picture of the cluster
+//!       cycle           as boxes and arrows: transactions that no order explains
 //!       timeline        as a picture: leaders, faults, and how long clients waited
 //!       spacetime       as lanes: the steps that led to the failure
 //!       log             as a table: what all programs have printed
 //! ```
 
 mod audit;
+mod cycle;
 mod distributions;
 mod index;
 mod log;

@@ -1,6 +1,8 @@
 //! Shows one run: the failure, its evidence, and how to repeat it.
 
-use super::{ShownRun, StepsLocation, footer, html_page, log, player, spacetime, table, timeline};
+use super::{
+    ShownRun, StepsLocation, cycle, footer, html_page, log, player, spacetime, table, timeline,
+};
 use crate::explanation::{Explanation, NodeNames};
 use crate::formatting::{
     format_count, format_number, format_time, highlight_text, observed_text, property_title,
@@ -121,6 +123,7 @@ fn failure(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Ma
         p.sentence { b { (property_title(violation)) ": " } (marked(&explanation.sentence)) "." }
         @if let Some(reduction) = explanation.describe_reduction(run) { p.soft { (reduction) } }
         @if let Some(broken) = &violation.broken { p { (broken) "." } }
+        (cycle::figure(outcome))
         @if let Some(story) = &explanation.story { (player::player(story, outcome)) }
         @if let Some(defect) = explanation.defect.as_ref().filter(|it| !it.is_empty()) { p { "The planted bug: " (defect) "." } }
         @if explanation.is_told_by_story {

@@ -85,11 +85,11 @@ fn limited(scenario: &Scenario, max_events: u64, limit_percent: u64) -> Scenario
 
 /// Runs candidates, and counts the effort.
 pub(super) struct Search<'s> {
-    system: &'s dyn AnySystem,
+    pub(super) system: &'s dyn AnySystem,
     rules: &'static ReductionRules,
     failed: &'s Outcome,
     monitor: &'s dyn Monitor,
-    steps: Steps<'s>,
+    pub(super) steps: Steps<'s>,
     pub(super) effort: Effort,
     runs_ahead: RunsAhead<'s>,
     original_size: Size,
@@ -207,7 +207,10 @@ impl<'s> Search<'s> {
         let max_cost = similar_cost(&best).min(Size { events, ..best.size() }.cost());
         similar.retain(|run| run.cost() <= max_cost && run.size().faults <= best.size().faults);
         let best = self.most_often_failing(best, similar);
-        let mut best = self.simplify(best, max_cost);
+        let best = self.simplify(best, max_cost);
+        self.work_limit = self.work_for_sizes().map(|work| self.work + work);
+        let mut best = self.shrink_sizes(best);
+        self.work_limit = max_work;
         if self.rules.shrinks_losses && best.scenario.faults.iter().any(loses_power) {
             best = shrink_losses(self, best);
         }
@@ -222,6 +225,16 @@ impl<'s> Search<'s> {
             }
         }
         Some(if self.monitor.is_cancelled() { best } else { first })
+    }
+
+    /// Returns the work that the search for smaller requests may add, or `None` if only its number of seeds limits it.
+    fn work_for_sizes(&self) -> Option<u64> {
+        let mut runs = self.max_runs?;
+        // Without faults, no other phase has any runs. But most anomalies of transactions need no fault.
+        if self.rules.needs_faults && runs == 0 && !self.failed.was_never_ready() {
+            runs = self.effort.of_runs(self.rules.max_runs);
+        }
+        Some(u64::from(runs) * CALLS_PER_RUN / 4)
     }
 
     /// Makes the first phase.
@@ -247,6 +260,28 @@ impl<'s> Search<'s> {
         let is_small =
             |outcome: &Outcome| Size::of(scenario, outcome).is_within(u64::MAX, original);
         self.find_failure(scenario, u64::MAX, &[like.outcome.seed], is_small)
+    }
+
+    /// Runs a scenario with these seeds until it fails in at most twice the events of `like`.
+    pub(super) fn fail_with_any(
+        &mut self,
+        scenario: Scenario,
+        seeds: &[u64],
+        like: &FailingRun,
+    ) -> Option<FailingRun> {
+        let original = self.original_size;
+        let is_small =
+            |outcome: &Outcome| Size::of(&scenario, outcome).is_within(u64::MAX, original);
+        let max_events = 2 * like.outcome.events;
+        for &seed in seeds {
+            if self.work_limit.is_some_and(|limit| self.work >= limit) {
+                break;
+            }
+            if let Some(outcome) = self.find_failure(&scenario, max_events, &[seed], is_small) {
+                return self.confirm(scenario, &outcome);
+            }
+        }
+        None
     }
 
     /// Makes a run again for a recorder.

@@ -16,6 +16,9 @@ use std::collections::BTreeSet;
 /// The smallest number of members to try. With fewer nodes, no majority survives the loss of a node.
 const MIN_NODES: u32 = 3;
 
+/// In the schema of a workload, this marks a field that limits the size of requests. Its value names the workload that uses it.
+const SIZE_KEYWORD: &str = "x-size-in";
+
 const MILLI: Span = Span::millis(1);
 
 /// Makes candidates.
@@ -25,19 +28,34 @@ pub(super) struct Steps<'s> {
     rng: SeededRng,
     /// The fields of the workload that the original leaves open, with their defaults.
     default_workload: Map<String, Value>,
+    /// The same for the fields that limit the size of a request. A smaller size is worth more events.
+    pub(super) default_sizes: Map<String, Value>,
 }
 
 impl<'s> Steps<'s> {
     pub(super) fn new(system: &dyn AnySystem, original: &'s Scenario, seed: u64) -> Self {
         let schema = system.workload_schema();
         let fields = schema.get("properties").and_then(Value::as_object).into_iter().flatten();
+        let mut default_workload = Map::new();
+        let mut default_sizes = Map::new();
+        for (name, field) in fields {
+            let is_fixed = name == "clients" && system.profile().has_client_nodes;
+            if is_fixed || original.workload.contains_key(name) {
+                continue;
+            }
+            let default = field["default"].clone();
+            match field.get(SIZE_KEYWORD) {
+                None => _ = default_workload.insert(name.clone(), default),
+                workload if workload == original.workload.get("name") => {
+                    default_sizes.insert(name.clone(), default);
+                }
+                Some(_) => {}
+            }
+        }
         Self {
             rng: SeededRng::new(seed, RandomSource::Plan),
-            default_workload: fields
-                .filter(|(name, _)| !original.workload.contains_key(*name))
-                .filter(|(name, _)| *name != "clients" || !system.profile().has_client_nodes)
-                .map(|(name, field)| (name.clone(), field["default"].clone()))
-                .collect(),
+            default_workload,
+            default_sizes,
             original,
         }
     }
