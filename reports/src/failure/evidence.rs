@@ -81,6 +81,13 @@ impl PlacedEvidence {
         Self(pieces.collect())
     }
 
+    /// Lets each step show the text of its evidence, also if that only repeats a reply.
+    pub(super) fn show_all_texts(&mut self) {
+        for piece in &mut self.0 {
+            piece.is_told_by_step = false;
+        }
+    }
+
     /// Returns the steps with evidence, the most important last.
     pub(super) fn steps(&self) -> Vec<usize> {
         let mut steps: Vec<_> =

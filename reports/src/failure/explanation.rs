@@ -336,14 +336,20 @@ impl Explanation {
             .as_ref()
             .map(|stall| narrator.waits(&trace.waiting_tasks, stall.late_ns))
             .unwrap_or_default();
-        let evidence = PlacedEvidence::of(violation, !is_stall, &narrator, trace);
+        let mut evidence = PlacedEvidence::of(violation, !is_stall, &narrator, trace);
+        let cycle = outcome.cycle_of_transactions();
+        if !cycle.is_empty() {
+            // Only the evidence says which reply belongs to which transaction of the cycle.
+            evidence.show_all_texts();
+        }
         let is_involved = |step: &usize| {
             let node = node_number(steps.all[*step].actor());
             violation.nodes.is_empty() || node.is_some_and(|node| violation.nodes.contains(&node))
         };
+        // A cycle is noticed at some later commit, which has no part in it.
         let failing = steps
             .at(&trace.lines, violation.at_ns, None)
-            .filter(|step| !is_stall && is_involved(step));
+            .filter(|step| !is_stall && cycle.is_empty() && is_involved(step));
         let outage = outcome.latency.unserved();
         let mut origin = Origin {
             limits: trace.limits(),
@@ -433,7 +439,7 @@ impl Explanation {
             story.moments.insert(place, Moment { evidence: Some(String::new()), ..failure });
             explanation.story = Some(story);
         }
-        for edge in outcome.cycle_of_transactions().iter().rev() {
+        for edge in cycle.iter().rev() {
             let sentence = format!("{} comes before {}: {}.", edge.from, edge.to, edge.reason);
             if let Some(story) = &mut explanation.story {
                 story.notes.insert(0, sentence.clone());

@@ -3,6 +3,7 @@
 use interregnum_testkit::prelude::*;
 use interregnum_testkit::{IsolationModel, Step};
 use std::collections::BTreeMap;
+use std::panic::catch_unwind;
 
 type Lists = BTreeMap<u64, Vec<u64>>;
 /// `None` stands for a conflict.
@@ -82,7 +83,10 @@ fn a_store_with_snapshots_passes_snapshot_isolation() {
 }
 
 #[test]
-#[should_panic = "T2 comes before T1"]
-fn it_is_not_serializable() {
-    test_of(IsolationModel::Serializable).assert_holds(0..5);
+fn it_is_not_serializable_and_the_story_names_each_transaction() {
+    let failure = catch_unwind(|| test_of(IsolationModel::Serializable).assert_holds(0..5));
+    let text = failure.unwrap_err().downcast::<String>().unwrap();
+    for part in ["T1 of client", "T2 of client", "T2 comes before T1"] {
+        assert!(text.contains(part), "{text}");
+    }
 }
