@@ -58,7 +58,10 @@ impl WorkloadArgs {
         if self.no_faults && !has_programs {
             return Err("`--no-faults` needs `--programs`\n");
         }
-        let workload = self.workload.as_deref().or(default.filter(|_| !self.has_paths));
+        let mut workload = self.workload.as_deref();
+        if workload.is_none() && !self.has_paths {
+            workload = default;
+        }
         if self.model.is_some() && workload != Some(TRANSACTIONS) {
             return Err("`--model` needs `--workload txn-list-append`\n");
         }

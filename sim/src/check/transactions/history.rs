@@ -102,7 +102,7 @@ impl Transaction {
 }
 
 impl TransactionHistory {
-    /// Adds a transaction whose outcome is unknown so far. It follows the earlier commits of its session.
+    /// Adds a transaction without an outcome so far. It follows the earlier commits of its session.
     pub fn begin(&mut self, session: u64, steps: Vec<Step>) -> TransactionId {
         let earlier_commits = self.commits.len();
         self.transactions.push(Transaction {
