@@ -85,7 +85,6 @@
 //! | `date` | the day on which wall clocks begin |
 //! | `system`, `clients` | that description as a system of the simulator |
 //! | `condition`, `state_checks`, `reply_checks` | the checks of the nodes' states, and of their replies |
-//! | `property_time` | the clocks that the closures of properties read |
 //! | `programs` | what differs if nodes run real programs |
 //! | `frontend` | the differences between a Rust test and `interregnum --programs` |
 //! | [`store`] | an object store as a service |
@@ -106,7 +105,6 @@ mod frontend;
 mod interrupts;
 mod kinds;
 mod programs;
-mod property_time;
 mod reply_checks;
 mod requests;
 mod resolution;
@@ -124,9 +122,6 @@ pub use interregnum_sim::check::transactions::{IsolationModel, Step};
 pub use frontend::{Conventions, Frontend, RustTest};
 #[doc(hidden)]
 pub use programs::{ENDS_AT_START, MAX_REDUCTION_RUNS, ProgramSupport};
-// Only `interregnum-tokio` names this item.
-#[doc(hidden)]
-pub use property_time::PropertyTime;
 pub use resolution::DEFAULT_FAULT_KINDS;
 pub use simulation::{NodeKinds, Simulation, Turn};
 pub use state_checks::Cluster;

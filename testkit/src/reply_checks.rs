@@ -1,7 +1,6 @@
 //! The checks of replies: invariants, and linearizability.
 
 use crate::condition::{Condition, Evaluation, evaluate};
-use crate::property_time::PropertyTime;
 use crate::state_checks::{shortened, with_memory};
 use interregnum_core::{Machine, MachineData, Span};
 use interregnum_sim::check::EventName;
@@ -44,7 +43,6 @@ where
             Event::Asked { id, call, .. } => self.calls.insert(id, call.clone()),
             Event::Replied { process, id, reply } => {
                 let Some(call) = self.calls.remove(id) else { return };
-                let _time = PropertyTime::begin(view, process.node);
                 let Evaluation { applies, violation } =
                     evaluate(|| (self.holds)(&mut self.memory, &call, reply));
                 self.counts.exercised_if(applies, view.now());

@@ -1,12 +1,12 @@
 //! The checks of the nodes' states: invariants, and conditions that must become true after the faults.
 
 use crate::condition::{Condition, Evaluation, describe, evaluate};
-use crate::property_time::PropertyTime;
 use interregnum_core::{LocalTime, Machine, NodeId, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{Check, Evidence, Failure, Property, PropertyCounts, Report, View};
 use interregnum_sim::cluster::CrashedStep;
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::internal::PropertyTime;
 use std::fmt::Debug;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -31,12 +31,10 @@ impl<'a, M: Machine> Cluster<'a, M> {
     /// Returns the state of a node, or `None` if it is down.
     #[must_use]
     pub fn get(self, node: NodeId) -> Option<&'a M> {
-        let machine = self.view.machine(ProcessId::main(node))?;
         if !self.visible.contains(node) {
             return None;
         }
-        PropertyTime::look_at(self.view, node);
-        Some(machine)
+        self.view.machine(ProcessId::main(node))
     }
 
     /// Returns each node with its state.
@@ -52,7 +50,6 @@ impl<'a, M: Machine> Cluster<'a, M> {
     #[must_use]
     pub fn crashed(self) -> Option<(NodeId, &'a M)> {
         let node = self.crashed?;
-        PropertyTime::look_at(self.view, node);
         Some((node, self.view.machine(ProcessId::main(node))?))
     }
 
@@ -137,7 +134,7 @@ impl<T: Debug, F> StateInvariant<T, F> {
         F: Fn(&mut T, Cluster<'_, M>) -> C,
     {
         let now = cluster.view.now();
-        let _time = PropertyTime::begin(cluster.view, process.node);
+        let _time = PropertyTime::begin(process.node, |node| cluster.view.local_time(node));
         let Evaluation { applies, violation } =
             evaluate(|| (self.holds)(&mut self.memory, cluster));
         // Nodes that only start, and are idle or down until the faults are over, have not put an invariant to the test. A
@@ -234,7 +231,9 @@ impl<M: Machine, F: Fn(Cluster<'_, M>) -> bool> Eventually<M, F> {
         let is_over = took > bound || is_last;
         let are_up = visible.iter().all(|node| cluster.get(node).is_some());
         if !is_over {
-            let _time = visible.iter().next().and_then(|node| PropertyTime::begin(view, node));
+            let first = visible.iter().next();
+            let _time =
+                first.and_then(|node| PropertyTime::begin(node, |node| view.local_time(node)));
             let holds = AssertUnwindSafe(|| are_up && (self.holds)(cluster));
             match catch_unwind(holds) {
                 Ok(is_true) => self.true_at = is_true.then_some(took),

@@ -1,12 +1,11 @@
 //! A [`Simulation`] as a system of the simulator.
 
 use crate::frontend::Frontend;
-use crate::property_time::PropertyTime;
 use crate::simulation::{NodeKinds, Simulation};
 use interregnum_core::WallTime;
 use interregnum_sim::check::RoleTimeline;
 use interregnum_sim::cluster::{NodeCommand, OperatingSystem, Readiness, RealPrograms};
-use interregnum_sim::internal::Profile;
+use interregnum_sim::internal::{Profile, PropertyTime};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{ExpectedResult, Scenario, SeamTrigger, to_formatted_json};
 use interregnum_sim::system::{NewsMessage, NodeKind, SeamFinder, SlowService, Slowness};
@@ -226,7 +225,7 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
         };
         let mut holders = Vec::new();
         for process in view.processes() {
-            let _time = PropertyTime::begin(view, process.node);
+            let _time = PropertyTime::begin(process.node, |node| view.local_time(node));
             if view.machine(process).is_some_and(&**has_role) {
                 holders.push(process);
             }

@@ -2,7 +2,7 @@
 
 use crate::world::{Clock, World};
 use interregnum_core::{LocalTime, NodeSet};
-use interregnum_testkit::PropertyTime;
+use interregnum_sim::internal::PropertyTime;
 use std::cell::Cell;
 use std::time::Duration;
 

@@ -2,6 +2,7 @@
 
 use crate::cluster::Cluster;
 use crate::cluster::clock::TrueTime;
+use crate::cluster::property_time::PropertyTime;
 use interregnum_core::starts::CountsStarts;
 use interregnum_core::{
     Deadline, DiskPlace, DiskSlot, Layered, LocalTime, Machine, NodeId, NodeSet, ProcessId,
@@ -107,7 +108,9 @@ impl<'a, M: Machine> View<'a, M> {
     /// Returns the state of `process`. Returns `None` if it is down or in the middle of a step.
     #[must_use]
     pub fn machine(self, process: ProcessId) -> Option<&'a M> {
-        self.cluster.machine(process)
+        let machine = self.cluster.machine(process)?;
+        PropertyTime::look_at(process.node, |node| self.local_time(node));
+        Some(machine)
     }
 
     /// Returns the current configuration of `process`.

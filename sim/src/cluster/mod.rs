@@ -39,6 +39,7 @@ mod operating_system;
 mod process;
 mod processor_time;
 mod program_files;
+pub(crate) mod property_time;
 mod readiness;
 pub(crate) mod real_programs;
 mod recordings;

@@ -1,7 +1,8 @@
 //! Nodes that run but are still recovering. A protocol without a disk loses its data if too many do so at once.
 
+use super::property_time::PropertyTime;
 use super::{Cluster, Interruption, Miss};
-use interregnum_core::{Machine, NodeId, NodeSet, ProcessId};
+use interregnum_core::{LocalTime, Machine, NodeId, NodeSet, ProcessId};
 
 /// Tells which nodes have recovered.
 #[derive(Debug)]
@@ -28,8 +29,16 @@ impl<M: Machine> Cluster<M> {
     /// Returns the nodes that are recovering, or are down and will have to.
     pub(crate) fn unready_nodes(&self) -> NodeSet {
         let Some(Readiness { among, is_ready, .. }) = self.readiness else { return NodeSet::EMPTY };
-        let machine = |node| self.process(ProcessId::main(node))?.machine.as_deref();
-        among.iter().filter(|node| !machine(*node).is_some_and(is_ready)).collect()
+        let mut unready = NodeSet::EMPTY;
+        for node in among.iter() {
+            // The cluster does not know the time. Any earlier time gives the clocks of the node's latest step.
+            let _time = PropertyTime::begin(node, |_| LocalTime(0));
+            let machine = self.process(ProcessId::main(node)).and_then(|it| it.machine.as_deref());
+            if !machine.is_some_and(is_ready) {
+                unready.insert(node);
+            }
+        }
+        unready
     }
 
     /// Returns true if a node runs, but is not ready.

@@ -7,6 +7,7 @@ use crate::check::{Curve, Highlight, HighlightKind, PropertyCounts, ReportTable,
 use crate::cluster::CrashedStep;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Client, Event, EventKind, EventKinds, positions_by_kind};
+use crate::cluster::property_time::PropertyTime;
 use crate::cluster::{Cluster, ReachedAssertion, TraceMark};
 use crate::run::chronicle::{Chronicle, Entry};
 use crate::run::highlights::Highlights;
@@ -14,7 +15,7 @@ use crate::run::latency::{Answer, CALL_KINDS, Latency, LatencyWatch};
 use crate::run::service::{ClientService, ServiceTracker};
 use crate::run::trace::{Meaning, Tracer, describe_fault_start};
 use crate::system::{EndOfClaims, Moments, Storyteller, Wording};
-use interregnum_core::{Fingerprint, FingerprintHasher, Machine, NodeSet, ProcessId};
+use interregnum_core::{Fingerprint, FingerprintHasher, Machine, NodeId, NodeSet, ProcessId};
 use litemap::LiteMap;
 use std::collections::BTreeMap;
 use std::mem::take;
@@ -239,11 +240,13 @@ impl<'r, M: Machine> Observers<'r, M> {
         if subscribers.is_empty() || !self.is_judging() {
             return;
         }
+        let node = event.process().map_or(NodeId(0), |process| process.node);
         for check_index in subscribers {
             self.running_check = Some(*check_index);
             // Each check gets a new view, because that is faster than a copy of one that was just written.
             let view = View::new(cluster, now).of_answer(self.answer == Answer::Serves);
             let check = &mut self.checks[*check_index];
+            let _time = PropertyTime::begin(node, |node| view.local_time(node));
             check.observe(event, view, &mut self.report);
             self.report.has_findings |= check.held_back().is_some();
         }
@@ -277,7 +280,7 @@ impl<'r, M: Machine> Observers<'r, M> {
             storyteller.after_step(process, View::new(cluster, now), &mut moments);
             chronicle.add_moments(now, moments);
         }
-        self.show_to_step_watchers(cluster, now, |check, view, report| {
+        self.show_to_step_watchers(cluster, now, process, |check, view, report| {
             check.after_step(process, view, report)
         });
     }
@@ -288,7 +291,7 @@ impl<'r, M: Machine> Observers<'r, M> {
         now: TrueTime,
         step: CrashedStep,
     ) {
-        self.show_to_step_watchers(cluster, now, |check, view, report| {
+        self.show_to_step_watchers(cluster, now, step.process, |check, view, report| {
             check.after_crashed_step(step, view, report)
         });
     }
@@ -297,6 +300,7 @@ impl<'r, M: Machine> Observers<'r, M> {
         &mut self,
         cluster: &Cluster<M>,
         now: TrueTime,
+        process: ProcessId,
         show: impl Fn(&mut dyn Check<M>, View<'_, M>, &mut Report),
     ) {
         if !self.is_judging() {
@@ -304,7 +308,9 @@ impl<'r, M: Machine> Observers<'r, M> {
         }
         for check_index in &self.step_watchers {
             self.running_check = Some(*check_index);
-            show(&mut *self.checks[*check_index], View::new(cluster, now), &mut self.report);
+            let view = View::new(cluster, now);
+            let _time = PropertyTime::begin(process.node, |node| view.local_time(node));
+            show(&mut *self.checks[*check_index], view, &mut self.report);
         }
         self.running_check = None;
         if self.report.has_findings {
@@ -425,7 +431,9 @@ impl<'r, M: Machine> Observers<'r, M> {
         }
         for (check_index, check) in (0..).zip(&mut self.checks) {
             self.running_check = Some(check_index);
-            check.finish(View::new(cluster, now), &mut self.report);
+            let view = View::new(cluster, now);
+            let _time = PropertyTime::begin(NodeId(0), |node| view.local_time(node));
+            check.finish(view, &mut self.report);
         }
         self.running_check = None;
         self.collect_held_back();

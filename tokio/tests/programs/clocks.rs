@@ -1,6 +1,8 @@
 //! Clocks and timers behave like those of a real runtime.
 
 use super::*;
+use interregnum_sim::check::{CheckRule, Judge, Property, View};
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use std::sync::LazyLock;
 use std::time::{Instant, SystemTime};
 
@@ -74,6 +76,36 @@ fn nodes_that_start_together_read_different_wall_clocks() {
     };
     let test = Tokio::nodes(3, main).needs_all_nodes().random_faults([]);
     test.eventually("the readings differ", Span::secs(1), differ).assert_holds(0..5);
+}
+
+#[test]
+fn rules_and_the_test_of_readiness_read_simulated_clocks() {
+    /// Simulated wall clocks begin 1,700,000,000 s after 1970.
+    fn assert_simulated() {
+        let seconds = SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs();
+        assert!((1_699_999_000..1_700_001_000).contains(&seconds), "the clock reads {seconds}");
+    }
+    struct Clocks;
+    impl CheckRule<Tokio<Seen>> for Clocks {
+        const PROPERTIES: &'static [Property] = &[Property::invariant("C", "C", "")];
+        const EVENTS: EventKinds = EventKinds::of(&[EventKind::Calm]);
+
+        fn observe(
+            &mut self,
+            _: &Event<'_, Tokio<Seen>>,
+            _: View<'_, Tokio<Seen>>,
+            judge: &mut Judge,
+        ) {
+            assert_simulated();
+            judge.exercised(&Self::PROPERTIES[0]);
+        }
+    }
+    let is_ready = |_: &Tokio<Seen>| {
+        assert_simulated();
+        true
+    };
+    let test = Tokio::nodes(1, async |_: Node<Seen>| sleep(100).await).random_faults([]);
+    test.lasting(Span::secs(1)).ready_when(is_ready).rule(|| Clocks).assert_holds(0..1);
 }
 
 #[test]

@@ -1,7 +1,6 @@
 //! The node whose clocks a property reads, for a crate that replaces the clocks of the process.
 
-use interregnum_core::{LocalTime, Machine, NodeId};
-use interregnum_sim::check::View;
+use interregnum_core::{LocalTime, NodeId};
 use std::cell::Cell;
 
 thread_local! {
@@ -9,9 +8,12 @@ thread_local! {
     static READING: Cell<Option<(NodeId, LocalTime)>> = const { Cell::new(None) };
 }
 
-/// Exists while a property is evaluated.
+/// Exists while a check or a closure of the test is evaluated.
 #[derive(Debug)]
-pub struct PropertyTime(());
+pub struct PropertyTime {
+    /// The reading of the check that has called this closure.
+    outer: Option<(NodeId, LocalTime)>,
+}
 
 impl PropertyTime {
     /// Makes [`Self::reading`] work in the present thread. Other threads save that work.
@@ -25,23 +27,25 @@ impl PropertyTime {
         READING.get()
     }
 
-    pub(crate) fn begin<M: Machine>(view: View<'_, M>, node: NodeId) -> Option<Self> {
+    /// Lets the present thread read the clocks of `node` until the result is dropped.
+    #[inline]
+    pub fn begin(node: NodeId, time: impl FnOnce(NodeId) -> LocalTime) -> Option<Self> {
         if !IS_WANTED.get() {
             return None;
         }
-        READING.set(Some((node, view.local_time(node))));
-        Some(Self(()))
+        Some(Self { outer: READING.replace(Some((node, time(node)))) })
     }
 
-    pub(crate) fn look_at<M: Machine>(view: View<'_, M>, node: NodeId) {
+    #[inline]
+    pub(crate) fn look_at(node: NodeId, time: impl FnOnce(NodeId) -> LocalTime) {
         if READING.get().is_some() {
-            READING.set(Some((node, view.local_time(node))));
+            READING.set(Some((node, time(node))));
         }
     }
 }
 
 impl Drop for PropertyTime {
     fn drop(&mut self) {
-        READING.set(None);
+        READING.set(self.outer);
     }
 }
