@@ -4,7 +4,7 @@ use super::calls::StoreUser;
 use super::*;
 use interregnum_sim::registry::{LoadedScenario, Registry, load_scenario, register};
 use interregnum_sim::scenario::{LocatedMistake, to_formatted_json};
-use interregnum_testkit::store::faults;
+use interregnum_testkit::store::{faults, store_fault};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -139,4 +139,24 @@ fn mistakes_have_their_places_in_the_named_form() {
         assert_mistake("chaos", chaos, "chaos.kinds[2]", part);
     }
     assert_eq!(with_kinds(&["conflict", "rot"]).warnings[0].path, "chaos.kinds[1]");
+}
+
+#[test]
+fn a_rule_sees_a_fault_of_the_store_under_its_own_name() {
+    const NAMED: Property = Property::invariant("N", "the fault has its name", "");
+    struct Names;
+    impl<M: Machine> CheckRule<M> for Names {
+        const PROPERTIES: &[Property] = &[NAMED];
+        const EVENTS: EventKinds = EventKinds::of(&[EventKind::FaultBegan]);
+
+        fn observe(&mut self, event: &Event<'_, M>, _: View<'_, M>, judge: &mut Judge) {
+            if let Event::FaultBegan { index: 0, kind, .. } = event {
+                assert_eq!(*kind, faults::LOST_ANSWER);
+                judge.exercised(&NAMED);
+            }
+        }
+    }
+    let fault = store_fault(faults::LOST_ANSWER, Target::All, 100).at(Span::ZERO);
+    let test = Simulation::<StoreUser>::of_kind("writer", 1, |_, _| ()).store();
+    test.faults([fault]).rule(|| Names).assert_holds(0..1);
 }

@@ -377,10 +377,9 @@ fn kind_in_events(planned: &PlannedFault, affected: &ResolvedTarget) -> &'static
     use FaultAction::*;
     match planned.action {
         Change(_) => Members::CHANGE,
-        // Fingerprints depend on the names of their carriers.
-        Store(_) | OldReplies(_) | WithheldReplies => planned.fault.kind_name(),
         Basic if !affected.cut_client_links.is_empty() => ChaosKind::Loss.field(),
-        Basic | Command(_) | Sigterm | ThreadRests | Socket(_) => planned.fault.label(),
+        Basic | Command(_) | Sigterm | ThreadRests | Socket(_) | Store(_) | OldReplies(_)
+        | WithheldReplies => planned.fault.label(),
     }
 }
 
