@@ -171,6 +171,24 @@ fn threads_of_java_rest_where_they_wait_and_the_places_are_listed() {
     assert!(!printed.contains("VM "), "{printed}");
 }
 
+#[test]
+fn the_output_says_why_a_second_fault_of_rests_and_a_stale_read_have_no_effect() {
+    let server = json!({ "name": "db", "command": ["sleep", "1000"], "ready_after": "10ms" });
+    let folder = Folder::with_commands(json!([server]), &[("finally_nothing", "true")]);
+    let scenario = json!({
+        "version": 1, "system": "programs", "cluster": { "nodes": 2 }, "duration": "1s", "beyond": ["stale-read"],
+        "faults": [
+            { "at": "0s", "for": "900ms", "thread_rests": { "target": "db" } },
+            { "at": "100ms", "for": "100ms", "thread_rests": { "target": "db" } },
+            { "at": "0s", "for": "100ms", "stale_read": { "target": "db", "ratio": "100%" } },
+        ],
+    });
+    folder.write("s.json", scenario);
+    let printed = folder.run("run s.json --programs p.json --format json", 3);
+    assert_has(&printed.stdout, "another fault was already letting the threads of its target rest");
+    assert_has(&printed.stderr, "stale reads are not simulated");
+}
+
 /// The server is in danger for 1 ms in 2 s, and prints a hundred other lines in that time.
 #[test]
 #[ignore = "needs several seconds"]

@@ -6,7 +6,7 @@ use crate::cluster::clock::TrueTime;
 use crate::cluster::event::CrashCause;
 use crate::cluster::rng::{DelayDistribution, SeededRng};
 use crate::cluster::{
-    ClockFaultEffect, DamageCause, DelaySelector, Interruption, OldRepliesFault,
+    ClockFaultEffect, DamageCause, DelaySelector, Interruption, Miss, OldRepliesFault,
     PlannedInterruption, RecordSelector, SlotDefect, remove_first,
 };
 use crate::run::Run;
@@ -155,6 +155,9 @@ impl<S: System> Run<'_, S> {
 
     fn let_threads_rest(&mut self, Onset { fault_index, affected, mut rng, .. }: Onset<'_>) {
         let until = self.end_of(fault_index);
+        if affected.nodes.iter().all(|node| self.timeline.rests_of(node).is_some()) {
+            self.cluster.record_miss(fault_index, Miss::Preceded);
+        }
         let rests = Rests { fault_index, nodes: affected.nodes, seed: rng.word(), until };
         self.timeline.rests.push(rests);
     }

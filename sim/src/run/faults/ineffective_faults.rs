@@ -20,7 +20,8 @@ pub(super) fn explain(
     let reason = match (begun_kind, &fault.when) {
         (Some(_), _)
             if miss != Some(Miss::Needed)
-                && let Some(reason) = fault.named_kind().and_then(describe_named) =>
+                && let Some(reason) =
+                    fault.named_kind().and_then(|kind| describe_named(kind, miss)) =>
         {
             reason
         }
@@ -58,8 +59,11 @@ pub(super) fn explain(
     reason.to_owned()
 }
 
-fn describe_named(kind: NamedKind) -> Option<&'static str> {
+fn describe_named(kind: NamedKind, miss: Option<Miss>) -> Option<&'static str> {
     let reason = match (kind.family(), kind) {
+        (_, NamedKind::ThreadRests) if miss == Some(Miss::Preceded) => {
+            "another fault was already letting the threads of its target rest"
+        }
         (_, NamedKind::ThreadRests) => {
             "no thread reached a chosen place; only nodes with several threads or processes have rests"
         }

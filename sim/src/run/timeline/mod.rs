@@ -259,7 +259,8 @@ impl<'r, M: Machine> Timeline<'r, M> {
         times.max().unwrap_or(normal_time)
     }
 
-    fn rests_of(&self, node: NodeId) -> Option<&Rests> {
+    /// Of several faults, the earliest one acts.
+    pub(crate) fn rests_of(&self, node: NodeId) -> Option<&Rests> {
         self.rests.iter().find(|rests| rests.nodes.contains(node))
     }
 
