@@ -121,7 +121,9 @@ fn a_start_script_begins_as_root_and_becomes_another_user() {
         test "$(id -u):$HOME:$PWD" = 0:/root:/srv/db -a -e db.conf; chown -R db /usr/share/db
         setpriv --reuid db --regid 71 --clear-groups sh -ec 'test $(id -u):$(id -g) = 70:71; ! setpriv --reuid 0 id'"#;
     let fields = json!({ "working_folder": "/srv/db", "files": { "db.conf": "" } });
-    Folder::with_root(script, fields).fingerprints();
+    let folder = Folder::with_root(script, fields);
+    folder.fingerprints();
+    assert_has(&folder.run("run s.json --programs p.json", 0).stdout, "has changed its user");
     let script = "test $(id -un):$HOME = db:/srv/db; if chown root /absolute; then exit 1; fi";
     Folder::with_root(script, json!({ "user": "db" })).fingerprints();
     let printed =

@@ -188,6 +188,8 @@ pub(crate) struct Kernel {
     /// The nodes without a host name in this step, and those whose name a program has missed.
     pub(crate) unknown_names: NodeSet,
     pub(crate) missed_names: NodeSet,
+    /// True if a process has become another user in this step.
+    pub(crate) has_changed_user: bool,
     /// True from the first read of `/etc/hosts` that has lacked a name.
     has_changing_names: bool,
     /// The socket of the name server, if it runs.
@@ -268,6 +270,7 @@ impl Kernel {
             rest_places: None,
             unknown_names: NodeSet::EMPTY,
             missed_names: NodeSet::EMPTY,
+            has_changed_user: false,
             has_changing_names: false,
             name_server: None,
             call_count: 0,

@@ -209,6 +209,15 @@ fn credentials<'k>(kernel: &'k mut Kernel, call: &Call) -> &'k mut Credentials {
     &mut kernel.process_mut(call.process).credentials
 }
 
+fn change_ids(kernel: &mut Kernel, call: &Call, wanted: Ids) -> Outcome {
+    let own = credentials(kernel, call);
+    let user = own.owner().user;
+    own.change(call.number, wanted)?;
+    let has_changed = own.owner().user != user;
+    kernel.has_changed_user |= has_changed;
+    Ok(0)
+}
+
 pub(in crate::kernel) fn getuid(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let [real, ..] = *credentials(kernel, call).ids(call.number);
     Ok(real as usize)
@@ -234,7 +243,7 @@ pub(in crate::kernel) fn setuid(kernel: &mut Kernel, call: &mut Call) -> Outcome
     let uid = call.unsigned(0);
     let own = credentials(kernel, call);
     let wanted = if own.has_capabilities { [uid; 3] } else { [UNCHANGED, uid, UNCHANGED] };
-    own.change(call.number, wanted)
+    change_ids(kernel, call, wanted)
 }
 
 pub(in crate::kernel) fn setreuid(kernel: &mut Kernel, call: &mut Call) -> Outcome {
@@ -244,14 +253,14 @@ pub(in crate::kernel) fn setreuid(kernel: &mut Kernel, call: &mut Call) -> Outco
     let [real, effective, _] = *own.ids(call.number);
     let saves = ruid != UNCHANGED || (euid != UNCHANGED && euid != real);
     let new_effective = if euid == UNCHANGED { effective } else { euid };
-    own.change(call.number, [ruid, euid, if saves { new_effective } else { UNCHANGED }])
+    change_ids(kernel, call, [ruid, euid, if saves { new_effective } else { UNCHANGED }])
 }
 
 pub(in crate::kernel) fn setresuid(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let ruid = call.unsigned(0);
     let euid = call.unsigned(1);
     let suid = call.unsigned(2);
-    credentials(kernel, call).change(call.number, [ruid, euid, suid])
+    change_ids(kernel, call, [ruid, euid, suid])
 }
 
 pub(in crate::kernel) fn getgroups(kernel: &mut Kernel, call: &mut Call) -> Outcome {

@@ -4,7 +4,7 @@ use super::recovery;
 use crate::node::life::facts::{Action, Fact, describe_start};
 use crate::node::life::mixed::RunsPrograms;
 use crate::node::life::run::read_run;
-use crate::node::logs::{self, host_of};
+use crate::node::logs::{self, host_of, kind_of};
 use interregnum_core::{Assertion, NodeId, Span};
 use interregnum_sim::check::common::{
     CHILD_CRASHES, PROCESS_CRASHES, PROGRAM_EXITS, PROGRAMS_NOT_READY, PROGRAMS_RUN, SYSTEM_CALLS,
@@ -100,6 +100,23 @@ impl Supervisor {
     }
 }
 
+/// Each file seems to belong to the process that asks, which matters only if a node has several users.
+fn note_changes_of_users(report: &mut Report) {
+    let mut kinds = BTreeSet::new();
+    read_run(|run| {
+        for (node, record) in run.nodes.iter() {
+            if record.has_changed_user() {
+                kinds.insert(kind_of(node));
+            }
+        }
+    });
+    for kind in kinds {
+        report.note(format!(
+            "`{kind}` has changed its user, and a missing `chown` would go unnoticed, because files have no owners here"
+        ));
+    }
+}
+
 impl<M: RunsPrograms> Check<M> for Supervisor {
     fn interest(&self) -> EventKinds {
         EventKinds::of(&[
@@ -152,6 +169,7 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
             recovery::judge(&server, report);
         }
         self.note_vacant_roles(report);
+        note_changes_of_users(report);
         for (node, ending) in read_run(|run| run.recovery.fatal_endings().clone()) {
             report.note(format!(
                 "{} {ending}; that is no failure only because it may be restarted",

@@ -291,6 +291,9 @@ impl Process {
         for node in take(&mut self.kernel.missed_names).iter() {
             cx.has_fault(NamedKind::UnknownName.class(), ProcessId::main(node));
         }
+        if take(&mut self.kernel.has_changed_user) {
+            with_node(self.node(), |record| record.on_change_of_user());
+        }
         self.kernel.net.report_faults(cx);
         for output in take(&mut self.kernel.outputs) {
             self.pass_on(output, cx);

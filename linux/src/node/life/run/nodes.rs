@@ -41,6 +41,7 @@ pub(crate) struct NodeRecord {
     held_up_until: Span,
     /// True if a client has sent a packet or answered a request. An earlier exit cannot be the effect of a fault on its servers.
     has_worked_as_client: bool,
+    has_changed_user: bool,
     /// The lines that have not taken effect yet. If the files keep the whole step in which a crash has fallen, the lines of that
     /// step must count, too. The next life passes them on.
     unseen_lines: VecDeque<Line>,
@@ -82,6 +83,7 @@ impl Nodes {
             layout: Layout { listing_seed: seed, ..Layout::default() },
             first_start_at: None,
             has_been_ready: false,
+            has_changed_user: false,
             harmless_shortfalls: Shortfalls::default(),
             is_awaited: true,
             paused_since: None,
@@ -175,6 +177,14 @@ impl NodeRecord {
 
     pub(super) const fn has_been_ready(&self) -> bool {
         self.has_been_ready
+    }
+
+    pub(crate) const fn on_change_of_user(&mut self) {
+        self.has_changed_user = true;
+    }
+
+    pub(crate) const fn has_changed_user(&self) -> bool {
+        self.has_changed_user
     }
 
     pub(crate) const fn harmless_shortfalls(&self) -> &Shortfalls {
