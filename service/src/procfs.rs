@@ -57,6 +57,20 @@ impl ProcessStart {
     }
 }
 
+/// Returns true if `/proc` lists no process but this one and `other`. The listing can miss a process that forks meanwhile.
+pub(crate) fn lists_only_self_and(other: i32) -> bool {
+    let Ok(entries) = fs::read_dir("/proc") else { return false };
+    let known = [std::process::id().cast_signed(), other];
+    for entry in entries {
+        let Ok(entry) = entry else { return false };
+        let pid = entry.file_name().to_str().and_then(|name| name.parse().ok());
+        if pid.is_some_and(|pid| !known.contains(&pid)) {
+            return false;
+        }
+    }
+    shows_own_ids()
+}
+
 fn read_text(path: &str) -> String {
     String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).into_owned()
 }

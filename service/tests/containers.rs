@@ -1,7 +1,7 @@
 //! A `regent lead` and its service in different namespaces.
 
 use crate::support::{Cluster, REGENT, ROLE, STUBBORN, signal};
-use nix::sys::signal::Signal::{SIGCONT, SIGSTOP};
+use nix::sys::signal::Signal::{SIGCONT, SIGSTOP, SIGTERM};
 use std::path::Path;
 use std::thread;
 use std::time::Duration;
@@ -31,6 +31,23 @@ fn the_first_process_of_a_container_needs_no_cgroup() {
     cluster.await_start_after(epoch);
     cluster.assert_one_at_a_time();
     assert!(!cluster.read("containers.log").contains("warning"));
+}
+
+#[test]
+#[ignore = "needs namespaces"]
+fn a_stop_in_a_container_ends_with_the_last_process_of_the_program() {
+    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "20s"]);
+    cluster.serve_all(&["--no-cgroups"]);
+    // The child needs a second of the grace period after the first process has ended.
+    let script = "(trap 'sleep 1; echo tidied; exit' TERM; echo started; sleep 1000 & wait) & wait";
+    let lead = [REGENT, "lead", ROLE, "--grace", "10s", "--", "sh", "-c", script];
+    let mut container =
+        cluster.spawn_program(0, &[&CONTAINER[..], &lead].concat(), "container.log");
+    cluster.await_text("container.log", "started");
+    signal(container.children().trim().parse().unwrap(), SIGTERM);
+    cluster.await_text("container.log", "tidied");
+    thread::sleep(Duration::from_secs(3));
+    assert!(container.has_ended(), "{}", cluster.read("container.log"));
 }
 
 #[test]

@@ -6,6 +6,7 @@ use super::guard::{Guard, own_command, spawn};
 use super::launch::LaunchOrder;
 use crate::args::LeadArgs;
 use crate::exit;
+use crate::procfs;
 use crate::socket::LocalService;
 use interregnum_core::leadership::Epoch;
 use interregnum_core::{LocalTime, Span};
@@ -224,6 +225,7 @@ impl Program {
     /// Reaps children and sends signals. Returns the reason for the stop once no process of the program is left.
     pub(super) fn supervise(&mut self) -> Option<Stop> {
         self.reap();
+        self.cut_needless_grace();
         self.enforce_deadline(now());
         let (reason, _) = self.stop?;
         if self.main.is_some() || !self.enclosure.is_empty() {
@@ -233,6 +235,19 @@ impl Program {
             guard.dismiss();
         }
         Some(reason)
+    }
+
+    /// The guard is a process of the container too, so a container is empty only after SIGKILL. That signal need not wait if
+    /// the program has ended, and it also hits any process that the listing has missed.
+    fn cut_needless_grace(&mut self) {
+        if let Some((_, grace_end)) = &mut self.stop
+            && let Some(guard) = &self.guard
+            && self.enclosure == Enclosure::Container
+            && self.main.is_none()
+            && procfs::lists_only_self_and(guard.pid.as_raw())
+        {
+            *grace_end = now().min(*grace_end);
+        }
     }
 
     fn reap(&mut self) {
