@@ -50,7 +50,7 @@ pub(crate) fn describe(
         }
         Some(_) => format!("change of members to {whom}"),
         None if fault.partition.is_some() => {
-            format!("partition: nothing gets through {whom}{length}{}", details(fault))
+            format!("nothing gets through {whom}{length}{}", details(fault))
         }
         None if let Some(files) = fault.file_target() => {
             let kind = fault.kind_name().replace('_', " ");

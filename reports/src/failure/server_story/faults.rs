@@ -106,14 +106,13 @@ impl<'t> ServerStory<'_, 't> {
         let whom = self.narrator.nodes.translate(&self.without_crowd(&fault.whom));
         let words = round_times(&self.narrator.nodes.translate(&describe(fault, &whom, &length)));
         let words = self.with_names_of_crowds(words);
-        let words = words.strip_prefix("partition: ").unwrap_or(&words);
         let is_before = |line: &Line<'_>| line.at_ns < fault.at_ns;
         let mut place = draft.lines.partition_point(is_before);
         if let Some(trigger) = self.trigger_of(fault, draft) {
             self.add_line(trigger, draft);
             place = trigger + 1;
         }
-        let moment = draft.add(place, fault.at_ns, abridged(words, 2 * ROW_CHARS));
+        let moment = draft.add(place, fault.at_ns, abridged(&words, 2 * ROW_CHARS));
         moment.kind = MomentKind::Fault;
         moment.until_ns = fault.ended_at_ns;
         for failure in self.losses_of(fault, draft.involved).take(MAX_LOSSES) {

@@ -101,7 +101,8 @@ impl<'r> Periods<'r> {
         let calm = calm.map(|event| event.at_ns).or_else(summarised);
         let calm = calm.map(|at| Span {
             label: "calm phase".to_owned(),
-            ..Paint::new("", GOOD).span(at, u64::MAX)
+            ..Paint::new("calm phase: nodes that it does not heal keep their faults", GOOD)
+                .span(at, u64::MAX)
         });
         let failure = self.outcome.violation.iter().map(|violation| Span {
             label: format!("✘ {}", violation.invariant),
