@@ -188,9 +188,8 @@ fn the_documented_limits_are_current() {
 
 fn check_output(path: &str) {
     let shown = read(path);
-    // The document with the real output of its commands, and this output alone.
+    // The document with the real output of its commands.
     let mut real = String::new();
-    let mut printed = String::new();
     let mut lines = shown.lines().peekable();
     let mut in_console = false;
     while let Some(line) = lines.next() {
@@ -200,13 +199,10 @@ fn check_output(path: &str) {
             real += &format!("{line}\n");
             continue;
         };
-        let command = with_current_options(command, &printed);
         real += &format!("$ {command}\n");
-        let output = output_of(&command);
-        if let Some(output) = output {
+        if let Some(output) = output_of(command) {
             while lines.next_if(|line| *line != "```" && !line.starts_with("$ ")).is_some() {}
             real += &output;
-            printed += &output;
         }
     }
     if std::env::var_os("INTERREGNUM_BLESS").is_some() {
@@ -217,24 +213,6 @@ fn check_output(path: &str) {
         assert_eq!(shown, real, "{path}: INTERREGNUM_BLESS=1 replaces the output in the documents");
     }
     assert_eq!(shown, real, "{path}: INTERREGNUM_BLESS=1 replaces the output in the documents");
-}
-
-/// Returns a shown `replay` command with its current options, from the output of an earlier `run` in the document.
-/// A command without a fingerprint was not copied from such output, and stays as it is.
-fn with_current_options(command: &str, printed: &str) -> String {
-    if !command.contains(" --fingerprint ") {
-        return command.to_owned();
-    }
-    let Some(replay_args) = command.strip_prefix("interregnum replay ") else {
-        return command.to_owned();
-    };
-    let file = replay_args.split(' ').next();
-    let replays = printed.lines().rev().filter_map(|line| line.strip_prefix("interregnum replay "));
-    let Some(known) = replays.into_iter().find(|line| line.split(' ').next() == file) else {
-        panic!("no run above printed this line: {command}");
-    };
-    let pipe = command.find(" | ").map_or("", |position| &command[position..]);
-    format!("interregnum replay {known}{pipe}")
 }
 
 /// Runs a shown command and returns its output. Commands of cargo are only checked for plausibility and return `None`.

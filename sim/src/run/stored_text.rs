@@ -1,4 +1,4 @@
-//! The facts that the format of stored results holds in texts. No other code reads a text of ours.
+//! The facts that the format of stored results holds in texts.
 //!
 //! An [`Outcome`] and a [`TraceLine`] can gain no fields, and stored ones must open in every release. So the texts of this
 //! module are a format, and their wording must stay. A run that can be repeated gives [`TracedEvent`]s without them.
