@@ -68,7 +68,8 @@ pub(crate) fn lists_only_self_and(other: i32) -> bool {
             return false;
         }
     }
-    shows_own_ids()
+    let hides_processes = read_text("/proc/self/mountinfo").contains("hidepid=");
+    shows_own_ids() && !hides_processes
 }
 
 fn read_text(path: &str) -> String {
