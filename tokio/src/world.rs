@@ -46,7 +46,7 @@ pub(crate) const SECOND_RUNTIME: &str =
 
 /// The reading of the monotonic clock at the start of each life. Since it is always the same, an `Instant` that a `static`
 /// keeps from the start of an earlier life or run still stands for the start of the present one.
-const MONOTONIC_ORIGIN: Duration = Duration::from_secs(1_000_000_000);
+pub(crate) const MONOTONIC_ORIGIN: Duration = Duration::from_secs(1_000_000_000);
 
 thread_local! {
     static CURRENT: Lasting<Box<World>> = const { Lasting::new() };

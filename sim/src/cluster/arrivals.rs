@@ -186,7 +186,7 @@ impl<M: Machine> Cluster<M> {
         let seam = if self.seam_watches.is_empty() { None } else { scheduler.seam_at(&event) };
         if seam.is_some()
             && let Some(interruption) =
-                self.reach_seam(process_index, SeamSide::Before, &[seam], None)
+                self.reach_seam(process_index, SeamSide::Before, &[seam], None, scheduler.now())
         {
             self.interrupt(process_index, interruption, scheduler);
             // A paused process receives this input first when it resumes.
@@ -200,7 +200,7 @@ impl<M: Machine> Cluster<M> {
         scheduler.see(self, &event);
         if seam.is_some()
             && let Some(interruption) =
-                self.reach_seam(process_index, SeamSide::After, &[seam], None)
+                self.reach_seam(process_index, SeamSide::After, &[seam], None, scheduler.now())
         {
             self.plan_interruption(process_index, interruption);
         }

@@ -1,8 +1,9 @@
 //! Nodes that run but are still recovering. A protocol without a disk loses its data if too many do so at once.
 
+use super::clock::TrueTime;
 use super::property_time::PropertyTime;
 use super::{Cluster, Interruption, Miss};
-use interregnum_core::{LocalTime, Machine, NodeId, NodeSet, ProcessId};
+use interregnum_core::{Machine, NodeId, NodeSet, ProcessId};
 
 /// Tells which nodes have recovered.
 #[derive(Debug)]
@@ -27,12 +28,11 @@ impl<M> Readiness<M> {
 
 impl<M: Machine> Cluster<M> {
     /// Returns the nodes that are recovering, or are down and will have to.
-    pub(crate) fn unready_nodes(&self) -> NodeSet {
+    pub(crate) fn unready_nodes(&self, now: TrueTime) -> NodeSet {
         let Some(Readiness { among, is_ready, .. }) = self.readiness else { return NodeSet::EMPTY };
         let mut unready = NodeSet::EMPTY;
         for node in among.iter() {
-            // The cluster does not know the time. Any earlier time gives the clocks of the node's latest step.
-            let _time = PropertyTime::begin(node, |_| LocalTime(0));
+            let _time = PropertyTime::begin(node, |node| self.clock(node).monotonic(now));
             let machine = self.process(ProcessId::main(node)).and_then(|it| it.machine.as_deref());
             if !machine.is_some_and(is_ready) {
                 unready.insert(node);
@@ -42,24 +42,30 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Returns true if a node runs, but is not ready.
-    pub(crate) fn has_recovering_node(&self) -> bool {
+    pub(crate) fn has_recovering_node(&self, now: TrueTime) -> bool {
         let runs =
             |node| self.process(ProcessId::main(node)).is_some_and(|it| it.machine.is_some());
-        self.unready_nodes().iter().any(runs)
+        self.unready_nodes(now).iter().any(runs)
     }
 
-    pub(super) fn is_needed(&self, node: NodeId) -> bool {
+    pub(super) fn is_needed(&self, node: NodeId, now: TrueTime) -> bool {
         self.readiness.as_ref().is_some_and(|Readiness { among, at_least, kinds, .. }| {
             let peers = kinds.iter().find(|kind| kind.contains(node)).unwrap_or(among);
-            let mut others = peers.difference(self.unready_nodes());
+            let mut others = peers.difference(self.unready_nodes(now));
             others.remove(node);
             among.contains(node) && others.len() < *at_least
         })
     }
 
     /// Returns true, and records the miss, if a fault may not stop this node now.
-    pub(crate) fn spares(&mut self, node: NodeId, fault: u32, kind: Interruption) -> bool {
-        let is_spared = kind != Interruption::Pause && self.is_needed(node);
+    pub(crate) fn spares(
+        &mut self,
+        node: NodeId,
+        fault: u32,
+        kind: Interruption,
+        now: TrueTime,
+    ) -> bool {
+        let is_spared = kind != Interruption::Pause && self.is_needed(node, now);
         if is_spared {
             self.record_miss(fault, Miss::Needed);
         }

@@ -4,6 +4,7 @@
 //!
 //! The system is asked for seams only while a fault is waiting for one.
 
+use super::clock::TrueTime;
 use super::process::{EffectHandling, Interruption, PlannedInterruption};
 use super::{Cluster, CrashedStep, Miss, Scheduler, remove_first};
 use crate::cluster::event::{CrashCause, Event, MessageId};
@@ -108,10 +109,11 @@ impl<M: Machine> Cluster<M> {
         side: SeamSide,
         seams: &[Option<&str>],
         path: Option<&str>,
+        now: TrueTime,
     ) -> Option<PlannedInterruption> {
         let mut interruption = None;
         let mut watch_index = 0;
-        let is_needed = self.is_needed(self.processes[process_index].id.node);
+        let is_needed = self.is_needed(self.processes[process_index].id.node, now);
         let last_receiver = self.processes[process_index].last_receiver;
         while let Some(watch) = self.seam_watches.get_mut(watch_index) {
             watch_index += 1;
@@ -177,8 +179,15 @@ impl<M: Machine> Cluster<M> {
             seams = [own, is_write.then_some(ANY_WRITE), of_fact.as_deref(), of_data];
             let planned = &mut self.processes[process_index].planned_interruptions;
             let interruption = remove_first(planned, |next| next.after_effects <= effect_count);
-            let at_seam =
-                || self.reach_seam(process_index, SeamSide::Before, &seams, path.as_deref());
+            let at_seam = || {
+                self.reach_seam(
+                    process_index,
+                    SeamSide::Before,
+                    &seams,
+                    path.as_deref(),
+                    scheduler.now(),
+                )
+            };
             if let Some(interruption) = interruption.or_else(at_seam) {
                 self.interrupt(process_index, interruption, scheduler);
             }
@@ -191,8 +200,13 @@ impl<M: Machine> Cluster<M> {
                 self.step_progress.note_performed(&effect);
                 self.perform(process_index, effect, scheduler);
                 if self.processes[process_index].is_up
-                    && let Some(interruption) =
-                        self.reach_seam(process_index, SeamSide::After, &seams, path.as_deref())
+                    && let Some(interruption) = self.reach_seam(
+                        process_index,
+                        SeamSide::After,
+                        &seams,
+                        path.as_deref(),
+                        scheduler.now(),
+                    )
                 {
                     self.interrupt(process_index, interruption, scheduler);
                 }
@@ -272,7 +286,7 @@ impl<M: Machine> Cluster<M> {
         PlannedInterruption { fault, kind, .. }: PlannedInterruption,
         scheduler: &mut impl Scheduler<M>,
     ) {
-        if self.spares(self.processes[process_index].id.node, fault, kind) {
+        if self.spares(self.processes[process_index].id.node, fault, kind, scheduler.now()) {
             return;
         }
         self.record_fault_effect(fault);
@@ -341,9 +355,13 @@ impl<M: Machine> Cluster<M> {
             return false;
         }
         let path = self.synced_path(ticket);
-        let Some(interruption) =
-            self.reach_seam(process_index, side, &[Some(SYNC_SEAM)], path.as_deref())
-        else {
+        let Some(interruption) = self.reach_seam(
+            process_index,
+            side,
+            &[Some(SYNC_SEAM)],
+            path.as_deref(),
+            scheduler.now(),
+        ) else {
             return false;
         };
         self.interrupt(process_index, interruption, scheduler);
@@ -362,7 +380,7 @@ impl<M: Machine> Cluster<M> {
         if self.seam_watches.is_empty() || !process.is_up || process.is_paused() {
             return;
         }
-        match self.reach_seam(process_index, side, &[Some(START_SEAM)], None) {
+        match self.reach_seam(process_index, side, &[Some(START_SEAM)], None, scheduler.now()) {
             Some(interruption) if interruption.at_once && side == SeamSide::After => {
                 self.interrupt(process_index, interruption, scheduler)
             }

@@ -303,8 +303,8 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
         warnings.extend(warnings::clock_errors(&system));
         warnings.extend(warnings::shortened_faults(&self.scenario));
         warnings.extend(plan::unusable_kinds(&system));
-        let profile = Profile::of(&*self.system);
-        if profile.has_client_nodes && self.scenario.workload.contains_key("clients") {
+        let has_client_nodes = Profile::of(&*self.system).has_client_nodes;
+        if has_client_nodes && self.scenario.workload.contains_key("clients") {
             let mistake = Mistake::new("workload.clients", "this field has no effect on programs");
             warnings.push(mistake.with_help("set `client.count` in the file of `--programs`"));
         }
@@ -312,7 +312,7 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
         warnings.extend(warnings::idle_limits(&self.scenario, lists_probes));
         let roles = self.system.target_words();
         warnings.extend(warnings::overlapping_targets(&self.scenario, roles));
-        warnings.extend(warnings::ineffective_faults(&self.scenario, profile, roles, &|| {
+        warnings.extend(warnings::ineffective_faults(&self.scenario, roles, &|| {
             trials::reads_wall_clock(&system, &|scenario, seed, recorder| {
                 self.run_variant(scenario, seed, recorder)
             })

@@ -1,9 +1,9 @@
 //! Warnings about scenarios that are valid but probably not what the author wants.
 
+use crate::internal::PROGRAMS_SYSTEM;
 use crate::run::configured_system::ConfiguredSystem;
 use crate::run::plan::may_fail;
 use crate::scenario::{ChaosKind, ExpectedResult, LinkKind, Mistake, Scenario, Target, path_step};
-use crate::system::profile::Profile;
 
 /// Warns about clock errors that exceed what the system assumes, if properties that depend on clocks are judged.
 pub(super) fn clock_errors(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
@@ -39,7 +39,6 @@ pub(super) fn clock_errors(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
 /// only called if its result matters.
 pub(super) fn ineffective_faults(
     scenario: &Scenario,
-    profile: &Profile,
     roles: &[&str],
     reads_wall_clock: &dyn Fn() -> bool,
 ) -> Vec<Mistake> {
@@ -53,7 +52,7 @@ pub(super) fn ineffective_faults(
             fault.duplication.as_ref().and_then(|share| share.target.as_ref()?.as_client(roles));
         let (field, why) = if fault.clock_step.is_some() && !clock_steps_matter {
             ("clock_step", "this system reads no wall clock")
-        } else if fault.stale_read.is_some() && profile.tracks_files {
+        } else if fault.stale_read.is_some() && scenario.system == PROGRAMS_SYSTEM {
             ("stale_read", "stale reads are not simulated for the files of real programs")
         } else if duplicated_links == Some(LinkKind::Clients) {
             ("duplication.only.links", "calls and answers are never duplicated")

@@ -186,9 +186,12 @@ impl RunView<'_> {
             |candidates: SufficientSets, listed: Option<NodeSet>, rng: &mut SeededRng| match listed
             {
                 None if !had_faults => candidates.among,
-                listed => {
-                    choose_with_unready(candidates, self.cluster.unready_nodes(), listed, rng)
-                }
+                listed => choose_with_unready(
+                    candidates,
+                    self.cluster.unready_nodes(self.now),
+                    listed,
+                    rng,
+                ),
             };
         let sets = self.healable_sets();
         let allows_hub = sets.iter().all(|candidates| candidates.hub);

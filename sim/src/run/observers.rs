@@ -240,7 +240,9 @@ impl<'r, M: Machine> Observers<'r, M> {
         if subscribers.is_empty() || !self.is_judging() {
             return;
         }
-        let node = event.process().map_or(NodeId(0), |process| process.node);
+        // A message or a call can have an addressee that does not exist.
+        let process = event.process().filter(|process| cluster.process_index(*process).is_some());
+        let node = process.map_or(NodeId(0), |process| process.node);
         for check_index in subscribers {
             self.running_check = Some(*check_index);
             // Each check gets a new view, because that is faster than a copy of one that was just written.

@@ -221,7 +221,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
         }
         let idle_time = now.since(std::mem::replace(&mut self.last_call_at, now));
         let has_clock_fault = self.faults.values().any(|hits_clocks| *hits_clocks);
-        if self.faults.is_empty() || has_clock_fault || cluster.has_recovering_node() {
+        if self.faults.is_empty() || has_clock_fault || cluster.has_recovering_node(now) {
             return self.end_stated_waits();
         }
         let mut overdue = None;

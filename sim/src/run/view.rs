@@ -67,7 +67,7 @@ impl<S: System> Run<'_, S> {
 pub(super) trait RunningCluster {
     fn computers(&self) -> NodeSet;
     fn all_nodes(&self) -> NodeSet;
-    fn unready_nodes(&self) -> NodeSet;
+    fn unready_nodes(&self, now: TrueTime) -> NodeSet;
     fn processes_of(&self, node: NodeId) -> Range<usize>;
     fn process_index(&self, id: ProcessId) -> Option<usize>;
     fn process_id(&self, index: usize) -> ProcessId;
@@ -95,8 +95,8 @@ impl<S: System> RunningCluster for Run<'_, S> {
         self.cluster.all_nodes()
     }
 
-    fn unready_nodes(&self) -> NodeSet {
-        self.cluster.unready_nodes()
+    fn unready_nodes(&self, now: TrueTime) -> NodeSet {
+        self.cluster.unready_nodes(now)
     }
 
     fn processes_of(&self, node: NodeId) -> Range<usize> {

@@ -81,30 +81,32 @@ fn nodes_that_start_together_read_different_wall_clocks() {
 #[test]
 fn rules_and_the_test_of_readiness_read_simulated_clocks() {
     /// Simulated wall clocks begin 1,700,000,000 s after 1970.
-    fn assert_simulated() {
-        let seconds = SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs();
-        assert!((1_699_999_000..1_700_001_000).contains(&seconds), "the clock reads {seconds}");
+    fn assert_simulated(expected: Duration) {
+        let passed = SystemTime::UNIX_EPOCH.elapsed().unwrap() - Duration::from_secs(1_700_000_000);
+        assert!(passed.abs_diff(expected) < Duration::from_millis(10), "{passed:?} have passed");
     }
     struct Clocks;
     impl CheckRule<Tokio<Seen>> for Clocks {
         const PROPERTIES: &'static [Property] = &[Property::invariant("C", "C", "")];
-        const EVENTS: EventKinds = EventKinds::of(&[EventKind::Calm]);
+        const EVENTS: EventKinds = EventKinds::of(&[EventKind::Booted, EventKind::Calm]);
 
         fn observe(
             &mut self,
             _: &Event<'_, Tokio<Seen>>,
-            _: View<'_, Tokio<Seen>>,
+            view: View<'_, Tokio<Seen>>,
             judge: &mut Judge,
         ) {
-            assert_simulated();
+            assert_simulated(Duration::from_nanos(view.now().0));
             judge.exercised(&Self::PROPERTIES[0]);
         }
     }
+    // The calm phase asks, long after the last step of the node.
     let is_ready = |_: &Tokio<Seen>| {
-        assert_simulated();
+        assert_simulated(Duration::from_secs(1));
         true
     };
-    let test = Tokio::nodes(1, async |_: Node<Seen>| sleep(100).await).random_faults([]);
+    let pause = Fault::pause(Target::All).at(Span::millis(50)).lasting(Span::millis(100));
+    let test = Tokio::nodes(1, async |_: Node<Seen>| sleep(100).await).faults([pause]);
     test.lasting(Span::secs(1)).ready_when(is_ready).rule(|| Clocks).assert_holds(0..1);
 }
 

@@ -66,8 +66,7 @@ impl NamedKind {
         }
     }
 
-    /// Returns true if this kind is a variety of its carrier. Events then have the name of the carrier, and by default the
-    /// kind is drawn only if the carrier is. Fingerprints depend on both.
+    /// Returns true if this kind is a variety of its carrier. By default, the kind is then drawn only if the carrier is.
     #[must_use]
     pub const fn belongs_to_carrier(self) -> bool {
         matches!(self.family(), FaultFamily::Store | FaultFamily::Replies)

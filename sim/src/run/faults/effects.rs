@@ -119,14 +119,19 @@ impl<S: System> Run<'_, S> {
             }
             (None, Interruption::Crash) => {
                 for index in processes {
-                    if !self.cluster.spares(self.cluster.process_at(index).id.node, fault, kind) {
+                    if !self.cluster.spares(
+                        self.cluster.process_at(index).id.node,
+                        fault,
+                        kind,
+                        self.timeline.time(),
+                    ) {
                         self.stop_process(index, fault, CrashCause::Crash);
                     }
                 }
             }
             (None, Interruption::Power) => {
                 for node in affected.nodes.iter() {
-                    if !self.cluster.spares(node, fault, kind) {
+                    if !self.cluster.spares(node, fault, kind, self.timeline.time()) {
                         self.cut_node_power(fault, node);
                     }
                 }
@@ -147,7 +152,9 @@ impl<S: System> Run<'_, S> {
         let fault = onset.fault_index;
         for &index in &onset.affected.process_indices {
             let node = self.cluster.process_at(index).id.node;
-            if nodes.contains(node) && !self.cluster.spares(node, fault, Interruption::Crash) {
+            if nodes.contains(node)
+                && !self.cluster.spares(node, fault, Interruption::Crash, self.timeline.time())
+            {
                 self.cluster.ask_to_stop(index, fault, self.programs.sigterm(), &mut self.timeline);
             }
         }
@@ -155,7 +162,8 @@ impl<S: System> Run<'_, S> {
 
     fn let_threads_rest(&mut self, Onset { fault_index, affected, mut rng, .. }: Onset<'_>) {
         let until = self.end_of(fault_index);
-        if affected.nodes.iter().all(|node| self.timeline.rests_of(node).is_some()) {
+        let is_covered = |node| self.timeline.rests_of(node).is_some_and(|it| it.until >= until);
+        if affected.nodes.iter().all(is_covered) {
             self.cluster.record_miss(fault_index, Miss::Preceded);
         }
         let rests = Rests { fault_index, nodes: affected.nodes, seed: rng.word(), until };
