@@ -226,9 +226,7 @@ fn output_of(command: &str) -> Option<String> {
     assert_eq!(words[0], "interregnum", "cannot be tried: {command}");
     let writes_files = words[1] == "new" || words.iter().any(|word| word == "--out");
     let (exit, text) = if writes_files { run_in_empty_folder(&words) } else { interregnum(&words) };
-    let expected =
-        if command.contains("random-failure.json") { Exit::Failed } else { Exit::Passed };
-    assert_eq!(exit, expected, "{command}\n{text}");
+    assert_eq!(exit, Exit::Passed, "{command}\n{text}");
     let text = text.trim_end().to_owned() + "\n";
     Some(pipe.fold(text, |text, filter| filtered(&text, filter)))
 }
