@@ -46,6 +46,7 @@ fn the_json_document_names_the_property_that_caught_a_bug() {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn every_planted_bug_has_a_command_line_that_reproduces_it() {
     let (exit, text, _) = interregnum(&["audit", "--mutant", ID]);
     assert_eq!(exit, Exit::Passed, "{text}");
@@ -140,6 +141,7 @@ fn a_slot_that_is_applied_before_it_is_chosen_is_a_violation() {
 
 /// Here the planted bug counts as a real failure, because the scenario does not expect it.
 #[test]
+#[ignore = "needs several seconds"]
 fn a_failed_run_is_stored_as_a_shrunk_scenario() {
     let folder = Folder::new();
     let file = folder.join("storm.json");

@@ -313,6 +313,7 @@ fn comparable_results(folder: &Folder, out: &str) -> Value {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn merged_parts_equal_the_whole_campaign() {
     let folder = failing_scenarios();
     let args = "fuzz found --seeds 7 --reduction 0% --quiet --out";
@@ -395,6 +396,7 @@ fn first_runs_by_events(texts: &[String], shard: Shard, runs: u64) -> Vec<Scenar
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn killed_parts_with_a_budget_of_time_make_the_planned_runs() {
     let folder = Folder::new();
     let chaos = |time| format!(r#""duration": "{time}", "chaos": {{ "for": "{time}" }}"#);

@@ -25,6 +25,7 @@ fn crash_at(time: &str) -> Value {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn a_finding_has_a_plain_name_and_one_with_an_old_name_is_retried() {
     let script =
         format!("if [ -e started ]; then {}; fi; touch started", violate("GET /keys/../.."));

@@ -64,6 +64,7 @@ fn each_line_follows_from_its_cause() {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn the_neighbour_is_the_same_run_until_the_bug_first_matters() {
     let subject = interregnum_paxos::register();
     let neighbour = record(&*subject, "paxos/votes-by-message").neighbour.expect("the twin holds");

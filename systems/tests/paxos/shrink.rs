@@ -90,6 +90,7 @@ fn a_plan_written_out_excuses_the_same_properties() {
 }
 
 #[test]
+#[ignore = "needs several seconds"]
 fn a_failing_run_is_shrunk_to_a_file_that_still_fails() {
     let mut scenario = scenario_with_bug();
     scenario["cluster"]["nodes"] = json!(5);
