@@ -54,6 +54,17 @@ fn a_server_that_cannot_start_again_is_told_with_its_error() {
 }
 
 #[test]
+fn a_file_that_was_already_removed_is_not_blamed() {
+    let script = "if [ -e started ]; then echo panic; fi; touch started; sync; touch trial; rm trial; touch data";
+    let db = with(server("db", script), json!({ "never_prints": ["^panic"] }));
+    let folder = Folder::with_commands(json!([db]), &[]);
+    let files = json!({ "files": { "on": "db", "loses": [{ "path": "trial" }] } });
+    let power = json!({ "at": "100ms", "for": "10ms", "power_loss": { "target": files } });
+    let printed = folder.run_with(2, json!({ "faults": [power] }), 1);
+    assert_has(&printed, "the creation of `data` is undone");
+}
+
+#[test]
 fn the_run_that_explains_a_failure_saves_its_files() {
     let db = with(server("db", "echo panic"), json!({ "never_prints": ["^panic"] }));
     let folder = Folder::with_commands(json!([db]), &[]);

@@ -18,6 +18,20 @@ pub(super) fn is_temporary(path: &str) -> bool {
     TEMPORARY_FOLDERS.iter().any(|folder| path.starts_with(folder))
 }
 
+/// Returns the files whose creation is undone together with a later change of that name, which is mostly their removal.
+fn short_lived_paths(failure: &PowerFailure) -> BTreeSet<String> {
+    let mut created = BTreeSet::new();
+    let mut paths = BTreeSet::new();
+    for loss in &failure.losses {
+        if loss.rule == Rule::NewName {
+            created.insert(&loss.path);
+        } else if loss.rule == Rule::Names && created.contains(&loss.path) {
+            paths.insert(loss.path.clone());
+        }
+    }
+    paths
+}
+
 /// Returns the power failures of a run, each with the losses first that most likely have caused the failure.
 pub(super) fn by_importance(trace: &FailureTrace, violation: &Violation) -> Vec<PowerFailure> {
     let mut failures = trace.power_failures.clone();
@@ -33,13 +47,15 @@ pub(super) fn by_importance(trace: &FailureTrace, violation: &Violation) -> Vec<
         let is_in_name = |it: char| it.is_alphanumeric() || "._-".contains(it);
         let words = complaints.split(|it| !is_in_name(it)).map(|it| it.trim_end_matches('.'));
         let words = BTreeSet::from_iter(words);
+        let short_lived = short_lived_paths(failure);
         failure.losses.sort_by_cached_key(|loss| {
             let name = loss.path.rsplit('/').next().unwrap_or_default().to_lowercase();
             // An ordinary word, such as the name of a folder, may be in a line by chance.
             let is_named = words.contains(&*name);
             // Most programs write their lock files anew at each start.
             let is_lock = name.split('.').any(|part| part == "lock");
-            (!(is_named && name.contains('.')), is_temporary(&loss.path), !is_named, is_lock)
+            let is_expendable = is_temporary(&loss.path) || short_lived.contains(&loss.path);
+            (!(is_named && name.contains('.')), is_expendable, !is_named, is_lock)
         });
     }
     failures

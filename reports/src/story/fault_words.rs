@@ -145,7 +145,8 @@ fn plain(value: &Value) -> String {
 }
 
 fn describe_target(target: &Value) -> String {
-    match target.get("nodes").unwrap_or(target) {
+    let only_node = if target.get("part").is_none() { target.get("node") } else { None };
+    match target.get("nodes").or(only_node).unwrap_or(target) {
         Value::Number(node) => format!("n{node}"),
         Value::Array(targets) => Vec::from_iter(targets.iter().map(describe_target)).join(", "),
         other => match other.get("any").and_then(Value::as_str) {

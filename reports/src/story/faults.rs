@@ -41,7 +41,7 @@ fn told<'c>(outcome: &Outcome, chronicle: &'c Chronicle) -> Vec<&'c TracedFault>
 pub(super) fn moments(outcome: &Outcome, chronicle: &Chronicle, nodes: &NodeNames) -> Vec<Moment> {
     let mut moments = Vec::new();
     for traced in told(outcome, chronicle) {
-        let words = round_times(&describe(traced, &nodes.translate(&traced.whom), ""));
+        let words = round_times(&nodes.translate(&describe(traced, &traced.whom, "")));
         let until_ns = traced.ended_at_ns.filter(|at_ns| *at_ns > traced.at_ns);
         moments.push(Moment { until_ns, ..Moment::new(traced.at_ns, MomentKind::Fault, words) });
         let has_own_end = traced.change.is_some()

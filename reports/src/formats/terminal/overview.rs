@@ -7,7 +7,7 @@ use crate::formatting::format_count;
 use crate::fuzz::{CampaignResults, Course, FoundBug, Smallest};
 use crate::json::CommandResults;
 use crate::tables::overview::Overview;
-use crate::tables::{Section, Text};
+use crate::tables::{Section, Text, Tone};
 use interregnum_sim::run::verdict::Verdict;
 use std::fmt::Write;
 use std::path::Path;
@@ -75,9 +75,20 @@ pub fn campaign(
         Overview::of_campaign(&campaign.command_results(&doubts), (campaign, course), out);
     let mut text = tables(style, &overview, verbosity);
     text.extend(campaign.findings.iter().map(|finding| finding_text(style, finding, out) + "\n"));
-    let notes = overview.failures.notes.iter().chain(&overview.doubts);
+    let unrun = describe_unrun_scenarios(campaign);
+    let notes = overview.failures.notes.iter().chain(&overview.doubts).chain(&unrun);
     text + &section(style, &Section::default().with_notes(notes.cloned()))
         + &verdict_line(style, &overview)
+}
+
+fn describe_unrun_scenarios(campaign: &CampaignResults) -> Option<Text> {
+    let count = campaign.scenarios.iter().filter(|summary| summary.runs == 0).count();
+    if count == 0 || campaign.interrupted || campaign.verdict() != Some(Verdict::Inconclusive) {
+        return None;
+    }
+    let scenarios = format_count(count as u64, "scenario");
+    let words = format!("{scenarios} did not run. Give the campaign more time, or more seeds.");
+    Some(Text::toned(Tone::Doubtful, words))
 }
 
 fn tables(style: TerminalStyle, overview: &Overview, verbosity: Verbosity) -> String {
