@@ -105,7 +105,7 @@ const REDIS: Example = Example {
 };
 
 const NATS: Example = Example {
-    files: files_in!("examples/programs/nats/": "README.md", "programs.json", "admin.py", "client.py", "libnats.py"),
+    files: files_in!("examples/programs/nats/": "README.md", "programs.json", "admin.py", "client.py", "libnats.py", "power.json"),
     packages: "nats-server libnats3.4 python3",
     workload: Some("set"),
 };
