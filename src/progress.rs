@@ -2,7 +2,7 @@
 
 use crate::io::Io;
 use crate::signals::{catch_interrupts, is_interrupted};
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use indicatif::{HumanDuration, ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
 use interregnum_reports::format_number;
 use interregnum_sim::run::monitor::Monitor;
 use interregnum_sim::run::outcome::Outcome;
@@ -210,13 +210,21 @@ fn status_bar() -> ProgressBar {
     bar
 }
 
+/// Before the first run has ended, the pace is unknown. After the last one, a reduction can still take minutes.
+fn write_pace(state: &ProgressState, line: &mut dyn std::fmt::Write) {
+    if state.pos() > 0 && Some(state.pos()) < state.len() {
+        let rate = format_rate(state.pos(), state.elapsed().as_secs().max(1));
+        let _ = write!(line, ", {rate}/s, {:#} left", HumanDuration(state.eta()));
+    }
+}
+
 fn progress_bar(total: u64, unit: &str) -> ProgressBar {
     let style = ProgressStyle::with_template(&format!(
-        "  {{bar:40.cyan/dim}} {{human_pos}} of {{human_len}} {unit}, {{msg}} failed, {{per_sec}}, {{eta}} left",
+        "  {{bar:40.cyan/dim}} {{human_pos}} of {{human_len}} {unit}, {{msg}} failed{{pace}}",
     ))
     .unwrap_or_else(|_| ProgressStyle::default_bar());
     let bar = ProgressBar::with_draw_target(Some(total), ProgressDrawTarget::stderr());
-    bar.set_style(style.progress_chars("━╸─"));
+    bar.set_style(style.with_key("pace", write_pace).progress_chars("━╸─"));
     bar.set_message("0");
     bar.enable_steady_tick(BAR_INTERVAL);
     bar

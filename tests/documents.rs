@@ -47,13 +47,13 @@ fn interregnum(words: &[String]) -> (Exit, String) {
     (exit, out.text())
 }
 
-/// Runs a command that writes files, in an empty folder.
+/// Runs a command that writes files, in an empty folder. The command names those files before it prints its result.
 fn run_in_empty_folder(words: &[String]) -> (Exit, String) {
     let folder = tempfile::tempdir().unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_interregnum"));
     let output = command.args(&words[1..]).current_dir(&folder).output().unwrap();
     let exit = if output.status.success() { Exit::Passed } else { Exit::Failed };
-    (exit, String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+    (exit, String::from_utf8([output.stderr, output.stdout].concat()).unwrap())
 }
 
 fn read(path: &str) -> String {

@@ -70,9 +70,7 @@ pub(crate) fn find_scenario_files(
             Err(error) => {
                 let built_in = built_in::names_in(program, path);
                 if built_in.is_empty() {
-                    let reason = plain_io_error(&error);
-                    let hint = missing_path_hint(program, path);
-                    io.print_error(&format!("{}: {reason}; {hint}", path.display()));
+                    io.print_error(&describe_missing_path(program, path, &error));
                     has_error = true;
                 } else {
                     let path = path.display();
@@ -94,16 +92,20 @@ pub(crate) fn find_scenario_files(
     Ok(files)
 }
 
+fn describe_missing_path(program: &Program, path: &Path, error: &io::Error) -> String {
+    // This is the default path, which the user of a programs file or a module has not typed.
+    if path == Path::new(SCENARIO_FOLDER) && program.version_parts().subject.is_some() {
+        let workloads = crate::workload::WORKLOADS.join(", ");
+        return format!("name a scenario file, or `--workload` with one of: {workloads}");
+    }
+    let hint = missing_path_hint(program, path);
+    format!("{}: {}; {hint}", path.display(), plain_io_error(error))
+}
+
 /// Suggests what to name instead of a path that does not exist.
 fn missing_path_hint(program: &Program, path: &Path) -> String {
     if path == Path::new(SCENARIO_FOLDER) {
         let command = &program.command;
-        if program.version_parts().subject.is_some() {
-            return format!(
-                "name a scenario file, or `--workload` with one of: {}",
-                crate::workload::WORKLOADS.join(", ")
-            );
-        }
         return format!(
             "name a scenario file or a folder with scenarios, or write a first one with `{command} scenario new FILE`"
         );

@@ -254,7 +254,7 @@ fn create_scenario(
     if schema.is_empty() {
         let name = &program.command;
         io.print_note(&format!(
-            "no schema lies in a folder above: for completion in an editor, write one with\n  \
+            "for completion in an editor, write the schema with\n  \
              {name} scenario schema > scenario.schema.json\nand name it in the file: \
              \"$schema\": \"./scenario.schema.json\"\n"
         ));
