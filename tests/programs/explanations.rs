@@ -60,7 +60,7 @@ fn a_file_that_was_already_removed_is_not_blamed() {
     let folder = Folder::with_commands(json!([db]), &[]);
     let files = json!({ "files": { "on": "db", "loses": [{ "path": "trial" }] } });
     let power = json!({ "at": "100ms", "for": "10ms", "power_loss": { "target": files } });
-    let printed = folder.run_with(2, json!({ "faults": [power] }), 1);
+    let printed = folder.run_with(1, json!({ "faults": [power] }), 1);
     assert_has(&printed, "the creation of `data` is undone");
 }
 
