@@ -15,6 +15,9 @@ pub struct Loss {
     pub rule: Rule,
     /// The absolute path of the file. For a rename, it is the new one.
     pub path: String,
+    /// True if the lost change had removed the file.
+    #[doc(hidden)]
+    pub is_removal: bool,
 }
 
 /// Returns what `after` lacks. Both stores must come straight from a recovery. Paths are given relative to the folder `home`.
@@ -61,7 +64,7 @@ impl Comparison<'_> {
     }
 
     fn add(&mut self, path: &str, words: String, rule: Rule) {
-        self.losses.push(Loss { words, rule, path: path.to_owned() });
+        self.losses.push(Loss { words, rule, path: path.to_owned(), is_removal: false });
     }
 
     fn compare_file(&mut self, file: FileId, renamed_at: u64) {
@@ -150,7 +153,9 @@ impl Comparison<'_> {
             } else {
                 Rule::Names
             };
-            self.add(&record.path, format!("{change} is undone"), rule);
+            let words = format!("{change} is undone");
+            let is_removal = matches!(record.body, Body::Names { change: NameChange::Remove, .. });
+            self.losses.push(Loss { words, rule, path: record.path.to_string(), is_removal });
         }
     }
 

@@ -18,14 +18,15 @@ pub(super) fn is_temporary(path: &str) -> bool {
     TEMPORARY_FOLDERS.iter().any(|folder| path.starts_with(folder))
 }
 
-/// Returns the files whose creation is undone together with a later change of that name, which is mostly their removal.
+/// Returns the files that were created and removed again. They are missing with or without the power failure.
 fn short_lived_paths(failure: &PowerFailure) -> BTreeSet<String> {
     let mut created = BTreeSet::new();
     let mut paths = BTreeSet::new();
     for loss in &failure.losses {
         if loss.rule == Rule::NewName {
             created.insert(&loss.path);
-        } else if loss.rule == Rule::Names && created.contains(&loss.path) {
+            paths.remove(&loss.path);
+        } else if loss.is_removal && created.contains(&loss.path) {
             paths.insert(loss.path.clone());
         }
     }
