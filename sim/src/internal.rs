@@ -6,7 +6,6 @@ pub use crate::campaign::recording::program_evidence::EvidenceRequest;
 pub use crate::cluster::property_time::PropertyTime;
 pub use crate::cluster::real_programs::NodeAtCalm;
 pub use crate::run::chronicle::{Chronicle, Chronicler, Entry};
-pub use crate::system::profile::{ExplanationLimits, PlanOdds, Profile, ReductionRules};
-
-/// The id of the system that a programs file describes.
-pub const PROGRAMS_SYSTEM: &str = "programs";
+pub use crate::system::profile::{
+    ExplanationLimits, PROGRAMS_SYSTEM, PlanOdds, Profile, ReductionRules,
+};

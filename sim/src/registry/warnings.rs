@@ -1,9 +1,9 @@
 //! Warnings about scenarios that are valid but probably not what the author wants.
 
-use crate::internal::PROGRAMS_SYSTEM;
 use crate::run::configured_system::ConfiguredSystem;
 use crate::run::plan::may_fail;
 use crate::scenario::{ChaosKind, ExpectedResult, LinkKind, Mistake, Scenario, Target, path_step};
+use crate::system::profile::PROGRAMS_SYSTEM;
 
 /// Warns about clock errors that exceed what the system assumes, if properties that depend on clocks are judged.
 pub(super) fn clock_errors(system: &dyn ConfiguredSystem) -> Vec<Mistake> {

@@ -7,6 +7,9 @@ use super::System;
 use crate::scenario::NamedKind;
 use interregnum_core::Span;
 
+/// The id of the system that a programs file describes.
+pub const PROGRAMS_SYSTEM: &str = "programs";
+
 /// The behaviour of the simulator for one form of nodes.
 #[derive(Debug)]
 #[non_exhaustive]
