@@ -19,7 +19,7 @@ fn replay(form: &str, more: &[&str]) -> String {
 /// Traces are for readers who do not know the Rust types behind them.
 #[test]
 #[ignore = "needs several seconds"]
-fn traces_contain_no_rust_types() {
+fn short_traces_contain_no_rust_types() {
     assert_no_rust_types(Some("1s"));
 }
 
