@@ -3,7 +3,7 @@
 pub use crate::campaign::file_names::plain_name;
 pub use crate::campaign::recording::failure_trace::trace_servers;
 pub use crate::campaign::recording::program_evidence::EvidenceRequest;
-pub use crate::cluster::property_time::PropertyTime;
+pub use crate::cluster::property_time::{ClockReading, PropertyTime};
 pub use crate::cluster::real_programs::NodeAtCalm;
 pub use crate::run::chronicle::{Chronicle, Chronicler, Entry};
 pub use crate::system::profile::{

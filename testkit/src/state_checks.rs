@@ -134,7 +134,7 @@ impl<T: Debug, F> StateInvariant<T, F> {
         F: Fn(&mut T, Cluster<'_, M>) -> C,
     {
         let now = cluster.view.now();
-        let _time = PropertyTime::begin(process.node, |node| cluster.view.local_time(node));
+        let _time = PropertyTime::begin(process.node, cluster.view);
         let Evaluation { applies, violation } =
             evaluate(|| (self.holds)(&mut self.memory, cluster));
         // Nodes that only start, and are idle or down until the faults are over, have not put an invariant to the test. A
@@ -232,8 +232,7 @@ impl<M: Machine, F: Fn(Cluster<'_, M>) -> bool> Eventually<M, F> {
         let are_up = visible.iter().all(|node| cluster.get(node).is_some());
         if !is_over {
             let first = visible.iter().next();
-            let _time =
-                first.and_then(|node| PropertyTime::begin(node, |node| view.local_time(node)));
+            let _time = first.and_then(|node| PropertyTime::begin(node, view));
             let holds = AssertUnwindSafe(|| are_up && (self.holds)(cluster));
             match catch_unwind(holds) {
                 Ok(is_true) => self.true_at = is_true.then_some(took),

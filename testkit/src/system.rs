@@ -225,7 +225,7 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
         };
         let mut holders = Vec::new();
         for process in view.processes() {
-            let _time = PropertyTime::begin(process.node, |node| view.local_time(node));
+            let _time = PropertyTime::begin(process.node, view);
             if view.machine(process).is_some_and(&**has_role) {
                 holders.push(process);
             }

@@ -2,19 +2,11 @@
 
 use crate::world::{Clock, MONOTONIC_ORIGIN, World};
 use interregnum_core::{LocalTime, NodeSet};
-use interregnum_sim::cluster::clock::EPOCH;
-use interregnum_sim::internal::PropertyTime;
+use interregnum_sim::internal::{ClockReading, PropertyTime};
 use std::cell::Cell;
 use std::time::Duration;
 
 const NODE_COUNT: usize = NodeSet::CAPACITY as usize;
-
-/// A check sees the start of the first node before any runtime has read a clock.
-const BEFORE_FIRST_STEP: Readings = Readings {
-    at: LocalTime(0),
-    monotonic: MONOTONIC_ORIGIN,
-    wall: Duration::from_nanos(EPOCH.0.unsigned_abs()),
-};
 
 thread_local! {
     /// The readings in the latest step of each node.
@@ -30,6 +22,14 @@ struct Readings {
     wall: Duration,
 }
 
+impl Readings {
+    /// A check sees the start of the first node before any runtime has read a clock.
+    fn before_first_step(clocks: ClockReading) -> Self {
+        let wall = Duration::from_nanos(clocks.wall.0.max(0).unsigned_abs());
+        Self { at: clocks.monotonic, monotonic: MONOTONIC_ORIGIN, wall }
+    }
+}
+
 pub(crate) fn note_step(world: &World) {
     let readings = Some(Readings {
         at: world.net.now(),
@@ -42,10 +42,10 @@ pub(crate) fn note_step(world: &World) {
 
 /// Returns `None` outside of a property.
 pub(crate) fn read(clock: Clock) -> Option<Duration> {
-    let (node, now) = PropertyTime::reading()?;
-    let (readings, passed_nanos) = match OF_NODES.with(|nodes| nodes[node.index()].get()) {
-        Some(readings) => (readings, now.0.saturating_sub(readings.at.0)),
-        None => (LATEST.get().unwrap_or(BEFORE_FIRST_STEP), 0),
+    let clocks = PropertyTime::reading()?;
+    let (readings, passed_nanos) = match OF_NODES.with(|nodes| nodes[clocks.node.index()].get()) {
+        Some(readings) => (readings, clocks.monotonic.0.saturating_sub(readings.at.0)),
+        None => (LATEST.get().unwrap_or_else(|| Readings::before_first_step(clocks)), 0),
     };
     let time = if clock == Clock::Wall { readings.wall } else { readings.monotonic };
     Some(time + Duration::from_nanos(passed_nanos))

@@ -1,8 +1,8 @@
 //! The state of the cluster that a check can inspect while it processes an event.
 
 use crate::cluster::Cluster;
-use crate::cluster::clock::TrueTime;
-use crate::cluster::property_time::PropertyTime;
+use crate::cluster::clock::{Clock, TrueTime};
+use crate::cluster::property_time::{ClockReading, PropertyTime};
 use interregnum_core::starts::CountsStarts;
 use interregnum_core::{
     Deadline, DiskPlace, DiskSlot, Layered, LocalTime, Machine, NodeId, NodeSet, ProcessId,
@@ -26,6 +26,15 @@ impl<M: Machine> Clone for View<'_, M> {
 }
 
 impl<M: Machine> Copy for View<'_, M> {}
+
+impl PropertyTime {
+    /// Lets the present thread read the clocks of `node` until the result is dropped.
+    #[inline]
+    #[must_use]
+    pub fn begin<M: Machine>(node: NodeId, view: View<'_, M>) -> Option<Self> {
+        Self::begin_with(|| view.read_clocks(node))
+    }
+}
 
 // This leaves out the cluster. Otherwise each system would compile code that prints a whole cluster.
 impl<M: Machine> Debug for View<'_, M> {
@@ -109,7 +118,7 @@ impl<'a, M: Machine> View<'a, M> {
     #[must_use]
     pub fn machine(self, process: ProcessId) -> Option<&'a M> {
         let machine = self.cluster.machine(process)?;
-        PropertyTime::look_at(process.node, |node| self.local_time(node));
+        PropertyTime::look_at(|| self.read_clocks(process.node));
         Some(machine)
     }
 
@@ -194,7 +203,11 @@ impl<'a, M: Machine> View<'a, M> {
     /// Returns the reading of a node's monotonic clock.
     #[must_use]
     pub fn local_time(self, node: NodeId) -> LocalTime {
-        self.cluster.hardware().local_time(node, self.now)
+        self.cluster.hardware().clock(node).monotonic(self.now)
+    }
+
+    fn read_clocks(self, node: NodeId) -> ClockReading {
+        ClockReading::new(node, self.cluster.hardware().clock(node), self.now)
     }
 
     /// Returns the true time at which `deadline` passed on the clock of `node`, or `None` if it has not. Assumes that
@@ -221,7 +234,7 @@ trait Hardware {
     fn had_disk_replaced(&self, node: NodeId) -> bool;
     fn is_disk_up(&self, disk: NodeId) -> bool;
     fn is_connected(&self, from: NodeId, to: NodeId) -> bool;
-    fn local_time(&self, node: NodeId, now: TrueTime) -> LocalTime;
+    fn clock(&self, node: NodeId) -> &Clock;
 }
 
 impl<M: Machine> Hardware for Cluster<M> {
@@ -265,8 +278,8 @@ impl<M: Machine> Hardware for Cluster<M> {
         !self.network.is_cut(from, to)
     }
 
-    fn local_time(&self, node: NodeId, now: TrueTime) -> LocalTime {
-        self.clock(node).monotonic(now)
+    fn clock(&self, node: NodeId) -> &Clock {
+        Self::clock(self, node)
     }
 }
 

@@ -43,8 +43,7 @@ impl fmt::Debug for TrueTime {
 pub(crate) const STANDSTILL: i32 = -1_000_000;
 
 /// The correct wall-clock time at the start of a run: an arbitrary moment in November 2023.
-#[doc(hidden)]
-pub const EPOCH: WallTime = WallTime(1_700_000_000_000_000_000);
+pub(crate) const EPOCH: WallTime = WallTime(1_700_000_000_000_000_000);
 
 /// The clocks of one node: a monotonic clock that may run fast or slow, and a wall clock. Both run at the same rate,
 /// but the wall clock can also be wrong or be stepped.

@@ -1,7 +1,7 @@
 //! Nodes that run but are still recovering. A protocol without a disk loses its data if too many do so at once.
 
 use super::clock::TrueTime;
-use super::property_time::PropertyTime;
+use super::property_time::{ClockReading, PropertyTime};
 use super::{Cluster, Interruption, Miss};
 use interregnum_core::{Machine, NodeId, NodeSet, ProcessId};
 
@@ -32,7 +32,7 @@ impl<M: Machine> Cluster<M> {
         let Some(Readiness { among, is_ready, .. }) = self.readiness else { return NodeSet::EMPTY };
         let mut unready = NodeSet::EMPTY;
         for node in among.iter() {
-            let _time = PropertyTime::begin(node, |node| self.clock(node).monotonic(now));
+            let _time = PropertyTime::begin_with(|| ClockReading::new(node, self.clock(node), now));
             let machine = self.process(ProcessId::main(node)).and_then(|it| it.machine.as_deref());
             if !machine.is_some_and(is_ready) {
                 unready.insert(node);

@@ -248,7 +248,7 @@ impl<'r, M: Machine> Observers<'r, M> {
             // Each check gets a new view, because that is faster than a copy of one that was just written.
             let view = View::new(cluster, now).of_answer(self.answer == Answer::Serves);
             let check = &mut self.checks[*check_index];
-            let _time = PropertyTime::begin(node, |node| view.local_time(node));
+            let _time = PropertyTime::begin(node, view);
             check.observe(event, view, &mut self.report);
             self.report.has_findings |= check.held_back().is_some();
         }
@@ -311,7 +311,7 @@ impl<'r, M: Machine> Observers<'r, M> {
         for check_index in &self.step_watchers {
             self.running_check = Some(*check_index);
             let view = View::new(cluster, now);
-            let _time = PropertyTime::begin(process.node, |node| view.local_time(node));
+            let _time = PropertyTime::begin(process.node, view);
             show(&mut *self.checks[*check_index], view, &mut self.report);
         }
         self.running_check = None;
@@ -434,7 +434,7 @@ impl<'r, M: Machine> Observers<'r, M> {
         for (check_index, check) in (0..).zip(&mut self.checks) {
             self.running_check = Some(check_index);
             let view = View::new(cluster, now);
-            let _time = PropertyTime::begin(NodeId(0), |node| view.local_time(node));
+            let _time = PropertyTime::begin(NodeId(0), view);
             check.finish(view, &mut self.report);
         }
         self.running_check = None;

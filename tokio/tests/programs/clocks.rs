@@ -80,9 +80,9 @@ fn nodes_that_start_together_read_different_wall_clocks() {
 
 #[test]
 fn rules_and_the_test_of_readiness_read_simulated_clocks() {
-    /// Simulated wall clocks begin 1,700,000,000 s after 1970.
+    /// The test begins one year after 1970.
     fn assert_simulated(expected: Duration) {
-        let passed = SystemTime::UNIX_EPOCH.elapsed().unwrap() - Duration::from_secs(1_700_000_000);
+        let passed = SystemTime::UNIX_EPOCH.elapsed().unwrap() - Duration::from_hours(365 * 24);
         assert!(passed.abs_diff(expected) < Duration::from_millis(10), "{passed:?} have passed");
     }
     struct Clocks;
@@ -107,6 +107,7 @@ fn rules_and_the_test_of_readiness_read_simulated_clocks() {
     };
     let pause = Fault::pause(Target::All).at(Span::millis(50)).lasting(Span::millis(100));
     let test = Tokio::nodes(1, async |_: Node<Seen>| sleep(100).await).faults([pause]);
+    let test = test.starts_on(1971, 1, 1);
     test.lasting(Span::secs(1)).ready_when(is_ready).rule(|| Clocks).assert_holds(0..1);
 }
 
