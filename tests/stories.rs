@@ -87,6 +87,19 @@ fn the_worst_seed_has_the_worst_value_and_its_story_is_in_the_report() {
 }
 
 #[test]
+fn a_distribution_has_the_whole_length_of_an_outage_that_ends_in_the_calm_phase() {
+    let crash = json!({ "at": "1s", "crash": { "target": "all" } });
+    let scenario = json!({ "version": 1, "title": "t", "system": "paxos", "duration": "2s", "faults": [crash] });
+    let folder = Folder::with("s.json", scenario);
+    let text = output(&["run", &folder.arg("s.json"), "--seeds", "2"]);
+    let line = text.lines().find(|line| line.contains("Length of outages")).unwrap();
+    let (_, worst) = line.split_once("worst ").unwrap();
+    let (length, seed) = worst.trim_end_matches(')').split_once(" (seed ").unwrap();
+    let story = output(&["run", &folder.arg("s.json"), "--seed", seed]);
+    assert!(story.contains(&format!("after an outage of {length}")), "{line}\n{story}");
+}
+
+#[test]
 fn a_comparison_varies_a_field_outside_of_the_settings() {
     let scenario = json!({
         "version": 1, "title": "t", "why": "w", "system": "paxos", "duration": "2s",

@@ -39,14 +39,13 @@ impl Distributions {
         if outcome.is_failed() {
             return Vec::new();
         }
-        let measured = Measurements::of(outcome);
-        let mut measures = system.measures(measured.run_totals());
+        let mut measures = system.measures(Measurements::of(outcome).run_totals());
         if measures.is_empty()
             && let Some(nanos) = longest_time_without_leader(outcome)
         {
             measures.push(Measure::new("Longest time without a leader", MeasureUnit::Ns, nanos));
         }
-        for outage in &measured.outages {
+        for outage in &outcome.latency.outages {
             measures.push(Measure::new("Length of outages", MeasureUnit::Ns, outage.lasted_ns));
         }
         measures
