@@ -554,6 +554,15 @@ fn a_campaign_that_would_find_nothing_is_inconclusive() {
 }
 
 #[test]
+fn a_campaign_in_which_no_run_ends_says_what_to_do() {
+    let folder = Folder::with("endless.json", ENDLESS);
+    let (exit, text, error) = folder.run("fuzz endless.json --for 10ms --out out");
+    assert_eq!(exit, Some(4), "{text}{error}");
+    assert!(text.contains("1 scenario did not run. Give the campaign more time"), "{text}");
+    assert!(text.contains("0 passed; 0 repeated"), "{text}");
+}
+
+#[test]
 fn an_automatic_seed_stays_until_its_campaign_is_complete() {
     let folder = Folder::with("passing.json", PASSING);
     let fuzz = |seed: &str| {

@@ -102,11 +102,13 @@ impl Overview {
             format_count(count, "finding"),
             format_count(scenarios, "scenario")
         );
-        overview.effort = format!(
-            "{}; {} repeated to check that they are deterministic",
-            count_runs(&campaign.scenarios),
-            format_number(campaign.verified)
-        );
+        let mut by_verdict = count_runs(&campaign.scenarios);
+        if by_verdict.is_empty() {
+            by_verdict = "0 passed".to_owned();
+        }
+        let verified = format_number(campaign.verified);
+        overview.effort =
+            format!("{by_verdict}; {verified} repeated to check that they are deterministic");
         let fixed = campaign.fixed_findings().map(|known| {
             let advice = "Move it to your scenarios to keep it as a regression test";
             Text::toned(Tone::Good, format!("Fixed: {} no longer fails. {advice}", known.case.path))

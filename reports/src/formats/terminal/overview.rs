@@ -83,7 +83,8 @@ pub fn campaign(
 
 fn describe_unrun_scenarios(campaign: &CampaignResults) -> Option<Text> {
     let count = campaign.scenarios.iter().filter(|summary| summary.runs == 0).count();
-    if count == 0 || campaign.interrupted || campaign.verdict() != Some(Verdict::Inconclusive) {
+    let is_undecided = matches!(campaign.verdict(), None | Some(Verdict::Inconclusive));
+    if count == 0 || campaign.interrupted || !is_undecided {
         return None;
     }
     let scenarios = format_count(count as u64, "scenario");
