@@ -20,7 +20,7 @@ pub(crate) fn replace_folder(
 
 /// Returns this folder, or another name if it was changed since it was sealed.
 pub(crate) fn replaceable(mut folder: PathBuf) -> PathBuf {
-    while fs::read_to_string(folder.join(LIST_FILE)).is_ok_and(|list| list != list_of(&folder)) {
+    while stored_list(&folder).is_some_and(|list| list != list_of(&folder)) {
         folder.as_mut_os_string().push(NEW_MARK);
     }
     folder
@@ -29,6 +29,34 @@ pub(crate) fn replaceable(mut folder: PathBuf) -> PathBuf {
 /// Notes the content of a folder, so that later changes are noticed.
 pub(crate) fn seal(folder: &Path) -> Result<(), String> {
     fs::write(folder.join(LIST_FILE), list_of(folder)).map_err(|error| write_error(folder, &error))
+}
+
+/// Removes the folders in `parent` that are as they were sealed, except those that `is_needed` accepts by their names.
+pub(super) fn remove_unchanged_folders(
+    parent: &Path,
+    is_needed: impl Fn(&str) -> bool,
+) -> Result<(), String> {
+    // A link leads out of the report.
+    if parent.is_symlink() {
+        return Ok(());
+    }
+    let Ok(entries) = fs::read_dir(parent) else { return Ok(()) };
+    for entry in entries.flatten() {
+        let folder = entry.path();
+        if folder.is_symlink() || is_needed(&entry.file_name().to_string_lossy()) {
+            continue;
+        }
+        if stored_list(&folder).is_some_and(|list| list == list_of(&folder)) {
+            fs::remove_dir_all(&folder).map_err(|error| write_error(&folder, &error))?;
+        }
+    }
+    // This succeeds only if nothing is left.
+    drop(fs::remove_dir(parent));
+    Ok(())
+}
+
+fn stored_list(folder: &Path) -> Option<String> {
+    fs::read_to_string(folder.join(LIST_FILE)).ok()
 }
 
 /// Returns a line with a hash and a name for each entry of a folder. Links, and files that cannot be read, count only with
@@ -72,5 +100,24 @@ mod tests {
         fs::write(&log, "mine").unwrap();
         assert_eq!(save("third"), report.path().join("nodes.new"));
         assert_eq!(fs::read_to_string(log).unwrap(), "mine");
+    }
+
+    #[test]
+    fn only_unchanged_folders_that_are_not_needed_are_removed() {
+        let nodes = tempfile::tempdir().unwrap();
+        let log = |name: &str| nodes.path().join(name).join("log.txt");
+        for name in ["old", "needed", "edited", "foreign"] {
+            fs::create_dir(nodes.path().join(name)).unwrap();
+            fs::write(log(name), "ready").unwrap();
+        }
+        for name in ["old", "needed", "edited"] {
+            seal(&nodes.path().join(name)).unwrap();
+        }
+        fs::write(log("edited"), "mine").unwrap();
+        remove_unchanged_folders(nodes.path(), |name| name == "needed").unwrap();
+        assert!(!nodes.path().join("old").exists());
+        for name in ["needed", "edited", "foreign"] {
+            assert!(log(name).exists(), "{name}");
+        }
     }
 }

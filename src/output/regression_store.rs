@@ -37,7 +37,7 @@ impl RegressionStore {
     }
 
     /// If `scenario` is a file that an earlier report stored here, lists it as part of this report, so that it is not
-    /// removed.
+    /// removed. The same holds for the logs of its failure.
     pub(crate) fn keep_existing(&mut self, scenario: &Path) {
         let paths = (scenario.canonicalize(), self.folder.join(REGRESSIONS).canonicalize());
         if let (Ok(scenario), Ok(folder)) = paths
@@ -45,6 +45,7 @@ impl RegressionStore {
         {
             self.stored_files
                 .push(FileEntry::permanent(format!("{REGRESSIONS}/{}", name.display())));
+            self.stored_files.push(FileEntry::of_nodes(&name.with_extension("").to_string_lossy()));
         }
     }
 
@@ -86,12 +87,17 @@ impl RegressionStore {
 
     /// Returns the request for the logs and files of the real programs in a failed run.
     pub(crate) fn evidence_request(
-        &self,
+        &mut self,
         seed: u64,
         (scenario, name_prefix): (&Scenario, &str),
     ) -> EvidenceRequest {
         let name = format!("{}-{}-{}", shorten_name(name_prefix), Seed(seed), short_hash(scenario));
-        EvidenceRequest::new(replaceable(self.folder.join(NODES_FOLDER).join(name)), None)
+        let folder = replaceable(self.folder.join(NODES_FOLDER).join(name));
+        let entry = FileEntry::of_nodes(&folder.file_name().unwrap_or_default().to_string_lossy());
+        if !self.stored_files.contains(&entry) {
+            self.stored_files.push(entry);
+        }
+        EvidenceRequest::new(folder, None)
     }
 }
 

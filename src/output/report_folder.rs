@@ -4,6 +4,7 @@
 //! it does not write again, so that no page lies beside results of another command. Other files, and files that were
 //! changed since, are left alone: if the report needs the name of one, it writes `summary.new.md` beside `summary.md`.
 
+use super::node_folders::remove_unchanged_folders;
 use crate::files::{
     create_folder, persist, write_error, write_files, write_temporary_file, write_temporary_files,
 };
@@ -57,6 +58,11 @@ impl FileEntry {
     /// Returns an entry for a file that must not be removed. Without a hash, it never counts as unchanged.
     pub(crate) fn permanent(path: String) -> Self {
         Self { path, hash: None }
+    }
+
+    /// Returns an entry for the folder with the logs and files of one run, which has a list of its own.
+    pub(crate) fn of_nodes(name: &str) -> Self {
+        Self::permanent(format!("{NODES_FOLDER}/{name}"))
     }
 
     /// Reads a line of the list.
@@ -283,6 +289,8 @@ pub(crate) fn replace_report(
     let is_obsolete = |old: &&FileEntry| old.path == MAIN_PAGE || !names.contains(&&*old.path);
     remove_unchanged(folder, old_entries.iter().filter(is_obsolete))?;
     if let Some((file, name)) = results {
+        let is_stored = |name: &str| stored.contains(&FileEntry::of_nodes(name));
+        remove_unchanged_folders(&folder.join(NODES_FOLDER), is_stored)?;
         entries.push(place_with_note(folder, file, name, io)?);
     }
     let place = |(file, name)| place_with_note(folder, file, name, io);

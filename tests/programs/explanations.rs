@@ -83,6 +83,20 @@ fn the_run_that_explains_a_failure_saves_its_files() {
 }
 
 #[test]
+fn a_report_has_only_the_logs_of_its_own_failures() {
+    let db = with(server("db", "echo panic"), json!({ "never_prints": ["^panic"] }));
+    let folder = Folder::with_commands(json!([db]), &[]);
+    folder.run_with(1, calm(), 1);
+    for seed in [1, 2, 2] {
+        folder
+            .run(&format!("run s.json --seed {seed} --programs p.json --reduction 0% --out r"), 1);
+        let nodes = folder.0.path().join(folder.only_entry("r/nodes"));
+        assert_has(&nodes.to_string_lossy(), &format!("/s-{seed:#x}-"));
+        assert!(nodes.join("db-0/log.txt").exists());
+    }
+}
+
+#[test]
 fn the_original_run_is_explained_and_reported_before_its_reduction() {
     let script = "[ ! -e started ] || echo panic; touch started; sync";
     let db = with(server("db", script), json!({ "never_prints": ["^panic"] }));

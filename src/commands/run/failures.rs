@@ -92,12 +92,15 @@ impl<'s> RunSession<'s> {
     }
 
     fn evidence_request(
-        &self,
+        &mut self,
         path: &Path,
         (system, scenario): (&dyn AnySystem, &Scenario),
         seed: u64,
     ) -> Option<EvidenceRequest> {
-        let store = self.regressions.as_ref().filter(|_| system.profile().saves_evidence)?;
+        if !system.profile().saves_evidence {
+            return None;
+        }
+        let store = self.regressions.as_mut()?;
         let name = path.file_stem().unwrap_or_default().to_string_lossy();
         Some(store.evidence_request(seed, (scenario, &name)))
     }
