@@ -66,6 +66,7 @@ impl Linux {
         let builder = thread::Builder::new().stack_size(STACK_BYTES);
         let result = lend_to_new_thread(builder, work, clean_up, watch_steps(&run));
         if run.wait_for_cleanup(Duration::from_secs(step_seconds())) != Some(Cleanup::Complete) {
+            run.end_cleanup(Cleanup::Abandoned);
             self.runs_destructors.store(false, Ordering::Relaxed);
         }
         if let Err(panic) = result {
@@ -93,7 +94,11 @@ fn watch_steps(run: &Run) -> impl FnMut() {
     let mut seconds = 0;
     move || {
         let progress = run.progress();
-        seconds = if progress == last { seconds + 1 } else { 0 };
+        if progress != last {
+            seconds = 0;
+        } else if !run.is_held_up() {
+            seconds += 1;
+        }
         last = progress;
         if let Some(node) = progress.node()
             && seconds >= step_seconds()

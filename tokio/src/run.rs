@@ -33,6 +33,8 @@ pub(crate) struct Run {
     progress: AtomicU64,
     /// True while a thread of the run waits for other runs.
     is_waiting: AtomicBool,
+    /// True while that wait is for the end of their steps, which have limits of their own.
+    is_held_up: AtomicBool,
     notes: Mutex<BTreeSet<Note>>,
     cleanup: Mutex<Option<Cleanup>>,
     cleanup_changed: Condvar,
@@ -71,6 +73,7 @@ impl Run {
             purpose,
             progress: AtomicU64::new(0),
             is_waiting: AtomicBool::new(false),
+            is_held_up: AtomicBool::new(false),
             notes: Mutex::default(),
             cleanup: Mutex::new(None),
             cleanup_changed: Condvar::new(),
@@ -87,6 +90,10 @@ impl Run {
 
     pub(crate) fn progress(&self) -> Progress {
         Progress(self.progress.load(Ordering::Acquire))
+    }
+
+    pub(crate) fn is_held_up(&self) -> bool {
+        self.is_held_up.load(Ordering::Acquire)
     }
 
     /// Only the thread of the run calls this and [`Self::end_step`].
@@ -146,6 +153,9 @@ impl OtherSteps {
         self.open.retain(|(run, progress)| {
             run.progress() == *progress && !run.is_waiting.load(Ordering::Acquire)
         });
+        if let Some(own) = &self.own {
+            own.is_held_up.store(!self.open.is_empty(), Ordering::Release);
+        }
         self.open.is_empty()
     }
 }
@@ -154,6 +164,7 @@ impl Drop for OtherSteps {
     fn drop(&mut self) {
         if let Some(own) = &self.own {
             own.is_waiting.store(false, Ordering::Release);
+            own.is_held_up.store(false, Ordering::Release);
         }
     }
 }

@@ -92,7 +92,10 @@ fn failure<M: Machine>(test: Simulation<M>, parts: &[&str]) -> String {
 /// Runs a test in a process of its own, and returns its output.
 fn output_of(test: &str, variables: &[(&str, &str)]) -> String {
     let mut command = std::process::Command::new(std::env::current_exe().unwrap());
-    let output =
-        command.args([test, "--nocapture"]).envs(variables.iter().copied()).output().unwrap();
+    let output = command
+        .args([test, "--nocapture", "--include-ignored"])
+        .envs(variables.iter().copied())
+        .output()
+        .unwrap();
     String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
 }
