@@ -116,6 +116,16 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         self
     }
 
+    /// Like [`Self::with_default_workload`], for a workload that has only a name.
+    #[doc(hidden)]
+    pub fn with_workload_of_bugs(self, name: Option<String>) -> Self {
+        let mut fields = Map::new();
+        if let Some(name) = name {
+            fields.insert("name".to_owned(), Value::String(name));
+        }
+        self.with_default_workload(fields)
+    }
+
     /// Returns true if the test has a property with this id. Several kinds of programs may ask for the same one.
     #[must_use]
     pub fn has_property(&self, id: &str) -> bool {
