@@ -51,18 +51,22 @@ fn a_node_can_wait_for_its_own_threads_in_any_way() {
     });
 }
 
-/// Each step of the slow run keeps the limit, but the other run waits for eight of them in one step of its own.
 #[test]
 #[ignore = "needs several seconds"]
 fn the_wait_for_slow_steps_of_another_run_does_not_count_as_a_step() {
+    if std::env::var_os("INTERREGNUM_STEP_SECONDS").is_some() {
+        wait_beside_slow_run();
+    } else {
+        let output = output_of("slow_steps_of_another_run", &[("INTERREGNUM_STEP_SECONDS", "3")]);
+        assert!(output.contains("1 passed"), "{output}");
+    }
+}
+
+/// Each step of the slow run keeps a limit of 3 s, but the other run waits for eight of them in one step of its own.
+fn wait_beside_slow_run() {
     const SLOW_STEPS: u32 = 8;
     static BEGUN: AtomicU32 = AtomicU32::new(0);
     static ALLOWED: AtomicU32 = AtomicU32::new(0);
-    if std::env::var_os("INTERREGNUM_STEP_SECONDS").is_none() {
-        let output = output_of("slow_steps_of_another_run", &[("INTERREGNUM_STEP_SECONDS", "3")]);
-        assert!(output.contains("1 passed"), "{output}");
-        return;
-    }
     let slow = async |node| {
         for step in 1..=SLOW_STEPS {
             BEGUN.store(step, Ordering::SeqCst);
