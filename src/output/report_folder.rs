@@ -288,15 +288,19 @@ pub(crate) fn replace_report(
     let names: Vec<_> = names.chain(entries.iter().map(|entry| entry.path.as_str())).collect();
     let is_obsolete = |old: &&FileEntry| old.path == MAIN_PAGE || !names.contains(&&*old.path);
     remove_unchanged(folder, old_entries.iter().filter(is_obsolete))?;
+    let has_new_results = results.is_some();
     if let Some((file, name)) = results {
-        let is_stored = |name: &str| stored.contains(&FileEntry::of_nodes(name));
-        remove_unchanged_folders(&folder.join(NODES_FOLDER), is_stored)?;
         entries.push(place_with_note(folder, file, name, io)?);
     }
     let place = |(file, name)| place_with_note(folder, file, name, io);
     let documents = documents.into_iter().map(place).collect::<Result<Vec<_>, _>>()?;
     let list = entries.iter().chain(&documents).map(FileEntry::to_line).collect();
     write_files(folder, &[ReportFile { path: LIST_FILE.to_owned(), text: list }])?;
+    // This comes last, so that an error does not cost the results.
+    if has_new_results {
+        let is_stored = |name: &str| stored.contains(&FileEntry::of_nodes(name));
+        remove_unchanged_folders(&folder.join(NODES_FOLDER), is_stored)?;
+    }
     failure.map_or(Ok(documents), Err)
 }
 
