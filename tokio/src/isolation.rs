@@ -6,6 +6,7 @@ use crate::c_library::signals::watch_fatal_signals;
 use crate::c_library::threads::lend_to_new_thread;
 use crate::packet::{Content, Packet};
 use crate::run::{self, Cleanup, Purpose, Run};
+use crate::step_timer::{StepTimer, TICK};
 use crate::{cleanup, log_records, panics, spans, world};
 use interregnum_core::Life;
 use interregnum_net::{Computers, Message, PrintedRun, step_seconds};
@@ -14,7 +15,6 @@ use interregnum_sim::internal::PropertyTime;
 use interregnum_sim::scenario::SocketFault;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Once};
-use std::time::Duration;
 use std::{env, panic, thread};
 
 /// That of a main thread. Futures are large without optimisation.
@@ -65,8 +65,7 @@ impl Linux {
         let clean_up = move || cleanup::end_run(runs_destructors);
         let builder = thread::Builder::new().stack_size(STACK_BYTES);
         let result = lend_to_new_thread(builder, work, clean_up, watch_steps(&run));
-        if run.wait_for_cleanup(Duration::from_secs(step_seconds())) != Some(Cleanup::Complete) {
-            run.end_cleanup(Cleanup::Abandoned);
+        if wait_for_cleanup(&run) == Cleanup::Abandoned {
             self.runs_destructors.store(false, Ordering::Relaxed);
         }
         if let Err(panic) = result {
@@ -88,27 +87,33 @@ impl Linux {
     }
 }
 
-/// Returns a function to call once a second. It ends the process if a step takes too long, because nothing else stops a thread.
+/// Returns a function to call at each tick. It ends the process if a step takes too long, because nothing else stops a thread.
 fn watch_steps(run: &Run) -> impl FnMut() {
-    let mut last = run.progress();
-    let mut seconds = 0;
+    let mut timer = StepTimer::new(run);
     move || {
-        let progress = run.progress();
-        if progress != last {
-            seconds = 0;
-        } else if !run.is_held_up() {
-            seconds += 1;
-        }
-        last = progress;
-        if let Some(node) = progress.node()
-            && seconds >= step_seconds()
+        if let Some(step) = timer.tick()
+            && let Some(node) = step.node()
         {
+            let seconds = step_seconds();
             let error = format!(
                 "a task of {node} has not yielded for {seconds} s of real time. It loops without `.await`, or it waits \
                  for a lock that another task holds, or for a lock or condition in a `static`, which all nodes and runs \
                  share. INTERREGNUM_STEP_SECONDS sets this limit."
             );
             end_with(format_args!("{error}"), &run.replay);
+        }
+    }
+}
+
+/// Waits for the destructors of a run. Those of each life have the limit of a step.
+fn wait_for_cleanup(run: &Run) -> Cleanup {
+    let mut timer = StepTimer::new(run);
+    loop {
+        if let Some(result) = run.wait_for_cleanup(TICK) {
+            return result;
+        }
+        if timer.tick().is_some() {
+            run.end_cleanup(Cleanup::Abandoned);
         }
     }
 }

@@ -129,6 +129,7 @@ mod property_clocks;
 mod run;
 mod simulation;
 mod spans;
+mod step_timer;
 #[cfg(feature = "object_store")]
 mod store;
 mod tasks;

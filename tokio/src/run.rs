@@ -35,6 +35,8 @@ pub(crate) struct Run {
     is_waiting: AtomicBool,
     /// True while that wait is for the end of their steps, which have limits of their own.
     is_held_up: AtomicBool,
+    /// True after the cleanup. Its last step never ends, even if an abandoned destructor goes on.
+    is_over: AtomicBool,
     notes: Mutex<BTreeSet<Note>>,
     cleanup: Mutex<Option<Cleanup>>,
     cleanup_changed: Condvar,
@@ -74,6 +76,7 @@ impl Run {
             progress: AtomicU64::new(0),
             is_waiting: AtomicBool::new(false),
             is_held_up: AtomicBool::new(false),
+            is_over: AtomicBool::new(false),
             notes: Mutex::default(),
             cleanup: Mutex::new(None),
             cleanup_changed: Condvar::new(),
@@ -96,6 +99,10 @@ impl Run {
         self.is_held_up.load(Ordering::Acquire)
     }
 
+    fn can_be_waited_for(&self) -> bool {
+        !self.is_waiting.load(Ordering::Acquire) && !self.is_over.load(Ordering::Acquire)
+    }
+
     /// Only the thread of the run calls this and [`Self::end_step`].
     #[inline]
     pub(crate) fn begin_step(&self, node: NodeId) {
@@ -110,8 +117,7 @@ impl Run {
     }
 
     pub(crate) fn end_cleanup(&self, result: Cleanup) {
-        // Other runs must not wait for a step that never ends.
-        self.is_waiting.store(true, Ordering::Release);
+        self.is_over.store(true, Ordering::Release);
         *self.cleanup.lock().unwrap_or_else(PoisonError::into_inner) = Some(result);
         self.cleanup_changed.notify_all();
     }
@@ -141,7 +147,7 @@ impl OtherSteps {
             ALL.lock().unwrap_or_else(PoisonError::into_inner).iter().filter_map(Weak::upgrade)
         {
             let progress = run.progress();
-            if progress.node().is_some() && !run.is_waiting.load(Ordering::Acquire) {
+            if progress.node().is_some() && run.can_be_waited_for() {
                 open.push((run, progress));
             }
         }
@@ -150,9 +156,7 @@ impl OtherSteps {
 
     /// A run that waits in the same way counts as ended, or two runs would wait for each other.
     pub(crate) fn have_ended(&mut self) -> bool {
-        self.open.retain(|(run, progress)| {
-            run.progress() == *progress && !run.is_waiting.load(Ordering::Acquire)
-        });
+        self.open.retain(|(run, progress)| run.progress() == *progress && run.can_be_waited_for());
         if let Some(own) = &self.own {
             own.is_held_up.store(!self.open.is_empty(), Ordering::Release);
         }

@@ -1,6 +1,7 @@
 //! The start and the end of threads.
 
 use super::AbortOnPanic;
+use crate::step_timer::TICK;
 use crate::threads::{self, Baton};
 use crate::world;
 use libc::{EDEADLK, c_int, c_void, pthread_key_t, pthread_t};
@@ -8,7 +9,6 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::sync::{Arc, LazyLock};
 use std::thread;
-use std::time::Duration;
 
 /// The number of times that glibc goes through the destructors of a thread's keys.
 const DESTRUCTOR_ROUNDS: u32 = 4;
@@ -111,12 +111,12 @@ impl Drop for Borrowed {
 }
 
 /// Calls `work` and then `afterwards` in a new thread, and returns as soon as `work` has ended. A scoped thread would also
-/// be waited for during `afterwards`, which may never return. Calls `each_second` while it waits.
+/// be waited for during `afterwards`, which may never return. Calls `each_tick` while it waits.
 pub(crate) fn lend_to_new_thread<'w>(
     builder: thread::Builder,
     work: impl FnOnce() + Send + 'w,
     afterwards: impl FnOnce() + Send + 'static,
-    mut each_second: impl FnMut(),
+    mut each_tick: impl FnMut(),
 ) -> thread::Result<()> {
     let work: Box<dyn FnOnce() + Send + 'w> = Box::new(work);
     // SAFETY: This function neither returns nor unwinds before `work` has been called or dropped: `Borrowed` waits for it.
@@ -132,9 +132,9 @@ pub(crate) fn lend_to_new_thread<'w>(
     };
     builder.spawn(body).expect("a thread starts");
     loop {
-        match borrowed.0.recv_timeout(Duration::from_secs(1)) {
+        match borrowed.0.recv_timeout(TICK) {
             Ok(result) => return result,
-            Err(RecvTimeoutError::Timeout) => each_second(),
+            Err(RecvTimeoutError::Timeout) => each_tick(),
             Err(RecvTimeoutError::Disconnected) => unreachable!("the thread sends its result"),
         }
     }

@@ -14,6 +14,7 @@ mod random_sockets;
 mod refusals;
 mod repeatable;
 mod sockets;
+mod step_limit;
 #[expect(dead_code, reason = "only the unit tests of this file run here")]
 #[path = "../../src/tasks.rs"]
 mod tasks;

@@ -52,51 +52,6 @@ fn a_node_can_wait_for_its_own_threads_in_any_way() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
-fn the_wait_for_slow_steps_of_another_run_does_not_count_as_a_step() {
-    if std::env::var_os("INTERREGNUM_STEP_SECONDS").is_some() {
-        wait_beside_slow_run();
-    } else {
-        let output = output_of("slow_steps_of_another_run", &[("INTERREGNUM_STEP_SECONDS", "3")]);
-        assert!(output.contains("1 passed"), "{output}");
-    }
-}
-
-/// Each step of the slow run keeps a limit of 3 s, but the other run waits for eight of them in one step of its own.
-fn wait_beside_slow_run() {
-    const SLOW_STEPS: u32 = 8;
-    static BEGUN: AtomicU32 = AtomicU32::new(0);
-    static ALLOWED: AtomicU32 = AtomicU32::new(0);
-    let slow = async |node| {
-        for step in 1..=SLOW_STEPS {
-            BEGUN.store(step, Ordering::SeqCst);
-            while ALLOWED.load(Ordering::SeqCst) < step {
-                std::hint::spin_loop();
-            }
-            sleep(1).await;
-        }
-        see(node, ());
-    };
-    let waiting = async |node| {
-        for _ in 0..100 {
-            std::thread::scope(|scope| drop(scope.spawn(|| ())));
-        }
-        see(node, ());
-    };
-    std::thread::scope(|scope| {
-        scope.spawn(|| seeing(1, slow, &["()"]).assert_holds(0..1));
-        while BEGUN.load(Ordering::SeqCst) == 0 {
-            std::thread::yield_now();
-        }
-        scope.spawn(|| seeing(1, waiting, &["()"]).assert_holds(0..1));
-        for step in 1..=SLOW_STEPS {
-            std::thread::sleep(Duration::from_millis(750));
-            ALLOWED.store(step, Ordering::SeqCst);
-        }
-    });
-}
-
-#[test]
 fn a_lock_that_is_held_elsewhere_for_long_starts_no_thread() {
     static LOCK: Mutex<()> = Mutex::new(());
     require_no_early_thread(&LOCK);
