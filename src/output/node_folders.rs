@@ -31,27 +31,17 @@ pub(crate) fn seal(folder: &Path) -> Result<(), String> {
     fs::write(folder.join(LIST_FILE), list_of(folder)).map_err(|error| write_error(folder, &error))
 }
 
-/// Removes the folders in `parent` that are as they were sealed, except those that `is_needed` accepts by their names.
-pub(super) fn remove_unchanged_folders(
-    parent: &Path,
-    is_needed: impl Fn(&str) -> bool,
-) -> Result<(), String> {
+/// Removes a folder if it is as it was sealed, and then its parent if that is empty.
+pub(super) fn remove_if_unchanged(parent: &Path, name: &str) -> io::Result<()> {
+    let folder = parent.join(name);
     // A link leads out of the report.
-    if parent.is_symlink() {
+    if parent.is_symlink() || folder.is_symlink() {
         return Ok(());
     }
-    let Ok(entries) = fs::read_dir(parent) else { return Ok(()) };
-    for entry in entries.flatten() {
-        let folder = entry.path();
-        if folder.is_symlink() || is_needed(&entry.file_name().to_string_lossy()) {
-            continue;
-        }
-        if stored_list(&folder).is_some_and(|list| list == list_of(&folder)) {
-            fs::remove_dir_all(&folder).map_err(|error| write_error(&folder, &error))?;
-        }
+    if stored_list(&folder).is_some_and(|list| list == list_of(&folder)) {
+        fs::remove_dir_all(&folder)?;
+        drop(fs::remove_dir(parent));
     }
-    // This succeeds only if nothing is left.
-    drop(fs::remove_dir(parent));
     Ok(())
 }
 
@@ -103,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn only_unchanged_folders_that_are_not_needed_are_removed() {
+    fn only_unchanged_folders_are_removed() {
         let nodes = tempfile::tempdir().unwrap();
         let log = |name: &str| nodes.path().join(name).join("log.txt");
         for name in ["old", "needed", "edited", "foreign"] {
@@ -114,7 +104,9 @@ mod tests {
             seal(&nodes.path().join(name)).unwrap();
         }
         fs::write(log("edited"), "mine").unwrap();
-        remove_unchanged_folders(nodes.path(), |name| name == "needed").unwrap();
+        for name in ["old", "edited", "foreign"] {
+            remove_if_unchanged(nodes.path(), name).unwrap();
+        }
         assert!(!nodes.path().join("old").exists());
         for name in ["needed", "edited", "foreign"] {
             assert!(log(name).exists(), "{name}");

@@ -4,7 +4,7 @@
 //! it does not write again, so that no page lies beside results of another command. Other files, and files that were
 //! changed since, are left alone: if the report needs the name of one, it writes `summary.new.md` beside `summary.md`.
 
-use super::node_folders::remove_unchanged_folders;
+use super::node_folders::remove_if_unchanged;
 use crate::files::{
     create_folder, persist, write_error, write_files, write_temporary_file, write_temporary_files,
 };
@@ -88,16 +88,21 @@ impl FileEntry {
             None => {
                 DOCUMENT_FILES.iter().chain(&RESULT_FILES).any(|name| *name == self.usual_path())
             }
-            Some((folder, name)) => {
-                let is_plain = !name.contains(['/', '\\']) && !["", ".", ".."].contains(&name);
-                SUBFOLDERS.contains(&folder) && is_plain
-            }
+            Some((folder, name)) => SUBFOLDERS.contains(&folder) && is_file_name(name),
         }
     }
 
-    /// Returns true for results and scenarios, from which the documents are made.
+    /// Returns the name that [`Self::of_nodes`] got.
+    fn name_in_nodes(&self) -> Option<&str> {
+        let (folder, name) = self.path.split_once('/')?;
+        (folder == NODES_FOLDER && is_file_name(name)).then_some(name)
+    }
+
+    /// Returns true for results, scenarios and logs, which stay if only the documents are written again.
     fn is_input_of_documents(&self) -> bool {
-        RESULT_FILES.contains(&self.usual_path().as_str()) || self.path.starts_with(REGRESSIONS)
+        RESULT_FILES.contains(&self.usual_path().as_str())
+            || self.path.starts_with(REGRESSIONS)
+            || self.name_in_nodes().is_some()
     }
 
     /// Returns true if the file exists and still has the content that the command wrote.
@@ -109,6 +114,10 @@ impl FileEntry {
                 None => is_report(&path),
             }
     }
+}
+
+fn is_file_name(name: &str) -> bool {
+    !name.contains(['/', '\\']) && !["", ".", ".."].contains(&name)
 }
 
 /// Returns true if a file is a report that `--out` has written. Reports may lie beside the scenarios and must not be
@@ -288,7 +297,6 @@ pub(crate) fn replace_report(
     let names: Vec<_> = names.chain(entries.iter().map(|entry| entry.path.as_str())).collect();
     let is_obsolete = |old: &&FileEntry| old.path == MAIN_PAGE || !names.contains(&&*old.path);
     remove_unchanged(folder, old_entries.iter().filter(is_obsolete))?;
-    let has_new_results = results.is_some();
     if let Some((file, name)) = results {
         entries.push(place_with_note(folder, file, name, io)?);
     }
@@ -296,12 +304,30 @@ pub(crate) fn replace_report(
     let documents = documents.into_iter().map(place).collect::<Result<Vec<_>, _>>()?;
     let list = entries.iter().chain(&documents).map(FileEntry::to_line).collect();
     write_files(folder, &[ReportFile { path: LIST_FILE.to_owned(), text: list }])?;
-    // This comes last, so that an error does not cost the results.
-    if has_new_results {
-        let is_stored = |name: &str| stored.contains(&FileEntry::of_nodes(name));
-        remove_unchanged_folders(&folder.join(NODES_FOLDER), is_stored)?;
-    }
+    remove_earlier_logs(folder, &old_entries, &entries, io);
     failure.map_or(Ok(documents), Err)
+}
+
+/// Removes the folders in `nodes` that only the earlier report lists. A copy has the same seal, but is in no list.
+fn remove_earlier_logs(
+    folder: &Path,
+    old_entries: &[FileEntry],
+    entries: &[FileEntry],
+    io: &mut Io,
+) {
+    for old in old_entries {
+        let Some(name) = old.name_in_nodes() else { continue };
+        // A regression and its logs get their marks independently.
+        if entries.iter().any(|entry| entry.usual_path() == old.usual_path()) {
+            continue;
+        }
+        if let Err(error) = remove_if_unchanged(&folder.join(NODES_FOLDER), name) {
+            io.print_note_line(&format!(
+                "{}: these logs are from an earlier report, but cannot be removed: {error}",
+                folder.join(&old.path).display()
+            ));
+        }
+    }
 }
 
 /// Like [`replace_report`], for results that are in memory. Returns the path of the page.

@@ -83,7 +83,7 @@ fn the_run_that_explains_a_failure_saves_its_files() {
 }
 
 #[test]
-fn a_report_has_only_the_logs_of_its_own_failures() {
+fn a_report_removes_the_logs_of_earlier_failures_unless_they_were_renamed() {
     let db = with(server("db", "echo panic"), json!({ "never_prints": ["^panic"] }));
     let folder = Folder::with_commands(json!([db]), &[]);
     folder.run_with(1, calm(), 1);
@@ -93,7 +93,12 @@ fn a_report_has_only_the_logs_of_its_own_failures() {
         let nodes = folder.0.path().join(folder.only_entry("r/nodes"));
         assert_has(&nodes.to_string_lossy(), &format!("/s-{seed:#x}-"));
         assert!(nodes.join("db-0/log.txt").exists());
+        folder.run("report r --programs p.json", 0);
     }
+    let renamed = folder.0.path().join("r/nodes/keep");
+    fs::rename(folder.0.path().join(folder.only_entry("r/nodes")), &renamed).unwrap();
+    folder.run("run s.json --seed 3 --programs p.json --reduction 0% --out r", 1);
+    assert!(renamed.join("db-0/log.txt").exists());
 }
 
 #[test]
