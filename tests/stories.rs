@@ -177,3 +177,9 @@ fn the_progress_of_a_campaign_moves_in_a_terminal() {
     let [last_left, last_runs] = seen[seen.len() - 1];
     assert!(first_left > last_left && first_runs < last_runs, "{seen:?}");
 }
+
+#[test]
+fn the_story_of_a_failure_names_the_write_that_a_power_failure_took() {
+    let story = output(&["replay", "paxos-lease/host-acks-before-sync", "--steps"]);
+    assert!(in_one_row(&story).contains("loses power: loses the unsynced Start("), "{story}");
+}

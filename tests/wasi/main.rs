@@ -14,6 +14,11 @@ fn module(name: &str) -> PathBuf {
     Path::new(&folder).join(name).with_extension("wasm")
 }
 
+/// Undoes the wrapping of the output.
+fn in_one_row(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
 impl Folder {
     fn new(name: &str) -> Self {
         let folder = Self(tempfile::tempdir().unwrap());
@@ -45,7 +50,7 @@ impl Folder {
     fn expect(&self, line: &str, code: i32, text: &str) -> String {
         let (found, output, errors) = self.run(line);
         let all = errors + &output;
-        assert!(found == code && all.contains(text), "{line}: code {found}\n{all}");
+        assert!(found == code && in_one_row(&all).contains(text), "{line}: code {found}\n{all}");
         all
     }
 
@@ -119,9 +124,12 @@ fn mistakes_with_files_are_caught_and_explained_by_the_lost_write() {
             "",
         );
         println!("{mistake}: caught by seed {seed}\n{steps}");
-        assert!(steps.lines().any(|line| {
-            line.split_once("loses the unsynced write").is_some_and(|(_, what)| what.contains(lost))
-        }));
+        // A step begins with its time, and its further rows begin with more spaces than that.
+        let steps = steps.replace(&format!("\n{}", " ".repeat(8)), " ");
+        let tells_loss = |step: String| {
+            step.split_once("loses the unsynced").is_some_and(|(_, what)| what.contains(lost))
+        };
+        assert!(steps.lines().map(in_one_row).any(tells_loss), "{mistake}");
     };
     // Each reduction takes minutes on one core.
     std::thread::scope(|scope| {
@@ -261,7 +269,7 @@ fn a_failure_is_replayed_and_reported_with_its_log_but_only_for_the_same_module(
         1,
         "acknowledged messages are missing",
     );
-    assert!(output.contains("logs `learned "), "{output}");
+    assert!(in_one_row(&output).contains("logs `learned "), "{output}");
     assert!(
         fs::read_to_string(folder.0.path().join("report/results.json"))
             .unwrap()

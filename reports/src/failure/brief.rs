@@ -93,6 +93,7 @@ impl Brief<'_, '_> {
             has_story
                 && matches!(step.kind, Booted | ClockChanged | Crashed | Paused | Resumed)
                 && (step.lines.len() == 1 || self.narrator.folds)
+                && !self.narrator.tells_lost_write(step)
         };
         let ranking = rank_briefly(self.narrator.narrator.steps, self.origin, &folded, &is_told);
 

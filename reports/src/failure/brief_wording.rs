@@ -42,6 +42,12 @@ impl BriefNarrator<'_, '_> {
         !step.is_disturbance() && step.lines.iter().all(|line| self.is_folded(line))
     }
 
+    /// Returns true if the step loses a write that is not of a lower layer. The moment of its fault does not tell that.
+    pub(super) fn tells_lost_write(&self, step: &TraceStep<'_>) -> bool {
+        let mut losses = step.lines.iter().filter(|line| line.kind == Kind::Forgotten);
+        losses.any(|loss| !self.is_folded(self.narrator.lost_write(loss)))
+    }
+
     /// Returns a clause about the step that has about `max_chars` at most.
     pub(super) fn describe(&self, step: &TraceStep<'_>, max_chars: usize) -> String {
         let subject = self.names.of_actor(step.actor());
