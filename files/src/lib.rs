@@ -8,7 +8,7 @@
 //! | `content`, `data`, `names` | files and folders in memory, and their changes |
 //! | `records`, `syncs`, `name_syncs` | the layout on the simulated disk, and the changes that are on their way to it |
 //! | `recovery`, `recovered_content` | the files with which a life begins |
-//! | `level`, `losses` | the rules of power failures, and the description of what one has taken |
+//! | `level`, `whole_blocks`, `losses` | the rules of power failures, and the description of what one has taken |
 
 mod content;
 mod data;
@@ -23,17 +23,19 @@ mod saved_file;
 mod syncs;
 #[cfg(test)]
 mod tests;
+mod whole_blocks;
 
 pub use content::Content;
 pub use level::{Level, Rule};
 pub use losses::{Loss, losses};
 pub use records::{
     Attributes, DiskChange, FileId, Kind, MAX_FILE_BYTES, NAMES_VOLUME, Name, RareChange, Record,
-    SECTOR_BYTES, SyncId, Ticket, lose_whole_blocks,
+    SECTOR_BYTES, SyncId, Ticket,
 };
 pub use recovery::{Cache, FirstFiles};
 #[doc(hidden)]
 pub use saved_file::SavedFile;
+pub use whole_blocks::lose_whole_blocks;
 
 use interregnum_core::{DiskError, DiskSlot, FingerprintHasher, StableHash, WallTime};
 use names::Journal;

@@ -7,12 +7,12 @@
 //! a journal of the changes of names. At the level POSIX, each of these changes is on the volume of its folder instead, and
 //! volume 0 has only checkpoints with all names.
 
-use crate::content::{BLOCK_BYTES, Reserved};
+use crate::content::Reserved;
 use crate::index;
 use interregnum_core::{
     DiskPlace, DiskSlot, FileActivity, FingerprintHasher, StableHash, Volume, WallTime,
 };
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
@@ -234,7 +234,7 @@ pub(crate) enum Body {
         is_first: bool,
         /// True on [`RANGE_VOLUME`].
         is_copy: bool,
-        /// True at the level Linux if it belongs to the first write to a block. See [`lose_whole_blocks`].
+        /// True at the level Linux if it belongs to the first write to a block. See [`crate::lose_whole_blocks`].
         maps_block: bool,
     },
 }
@@ -363,31 +363,6 @@ impl Record {
             Body::Names { .. } | Body::NameCopies(_) => None,
             Body::Length { file, .. } | Body::Data { file, .. } => Some(file),
         }
-    }
-}
-
-/// Marks further unsynced changes as lost, so that the first write to a block survives whole or not at all, and so that a file
-/// never ends in a block that was not written. Linux maps a block into its file only after it is written. Each change has its
-/// record, or `None` if it is an erasure.
-pub fn lose_whole_blocks(changes: &[Option<Record>], is_lost: &mut [bool]) {
-    let mut lost_blocks = BTreeSet::new();
-    for (record, is_lost) in changes.iter().zip(&*is_lost) {
-        if let Some(Record { body: Body::Data { file, changed, maps_block: true, .. }, .. }) =
-            record
-            && *is_lost
-        {
-            lost_blocks.insert((*file, changed.start / BLOCK_BYTES));
-        }
-    }
-    for (record, is_lost) in changes.iter().zip(is_lost) {
-        let needed_block = match record.as_ref().map(|record| &record.body) {
-            Some(Body::Data { file, changed, .. }) => (*file, changed.start / BLOCK_BYTES),
-            Some(Body::Length { file, size, .. }) if size.length > size.appended_from => {
-                (*file, (size.length - 1) / BLOCK_BYTES)
-            }
-            _ => continue,
-        };
-        *is_lost |= lost_blocks.contains(&needed_block);
     }
 }
 

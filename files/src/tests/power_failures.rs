@@ -120,6 +120,23 @@ fn many_more_power_failures_leave_only_what_the_manual_allows() {
     check_power_failures(300..30_000);
 }
 
+#[test]
+fn a_lost_truncation_within_a_hole_does_not_tear_the_first_write_to_its_block() {
+    let mut lost_count = 0;
+    for seed in 0..300 {
+        let mut computer = Computer::new(Level::Linux, seed);
+        computer.write("a", 5_000, &[1]);
+        computer.sync("a");
+        computer.resize("a", 1_100);
+        computer.write("a", 1_000, &[2; 50]);
+        computer.lose_power();
+        let found = computer.content("a").unwrap();
+        assert_eq!(found[1_000], found[1_049], "seed {seed}: {}", computer.summary());
+        lost_count += u32::from(found.len() > 1_100);
+    }
+    assert!(lost_count > 0);
+}
+
 fn check_power_failures(seeds: Range<u64>) {
     let mut mixed_count = 0;
     for seed in seeds.clone() {
