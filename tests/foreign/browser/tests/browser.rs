@@ -3,6 +3,7 @@
 //! `INTERREGNUM_CHROMIUM` names the browser if it is not on the path. `INTERREGNUM_REPORT=FILE` adds another report,
 //! such as that on all scenarios.
 
+#[expect(dead_code, reason = "other tests use the rest")]
 mod page;
 
 use interregnum::{Exit, Io, Program, builtin, run_program_with_args};
