@@ -15,8 +15,13 @@ pub(super) const LINEARIZABLE: Property = Property::invariant(
 /// The time for which the check waits for an answer after its timeout. A client program that takes longer is restarted.
 pub(super) const MAX_LATENESS: Span = Span::secs(10);
 
+/// The checker's steps for each answer. The default can be too low for a dozen unanswered updates on one key, and a run
+/// of programs takes seconds anyway.
+const MAX_STEPS: u64 = 1 << 23;
+
 pub(super) fn check<M: Machine<Call = Request, Reply = Reply>>() -> Box<dyn Check<M>> {
-    let check = Linearizability::new(&LINEARIZABLE, Store, CheckerBudget::default());
+    let budget = CheckerBudget { steps: MAX_STEPS, ..CheckerBudget::default() };
+    let check = Linearizability::new(&LINEARIZABLE, Store, budget);
     Box::new(KeyValue {
         check: check.judging_late_answers(MAX_LATENESS),
         operations: BTreeMap::new(),
