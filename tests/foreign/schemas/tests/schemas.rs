@@ -51,7 +51,8 @@ fn the_schema_rejects_common_mistakes() {
     assert!(validator.is_valid(&serde_json::from_str(good).unwrap()));
     for (from, to) in [
         ("\"version\": 1", "\"version\": 2"),
-        ("\"title\": \"t\", ", ""),
+        ("\"system\": \"toy\", ", ""),
+        ("\"t\"", "7"),
         ("\"toy\"", "\"toys\""),
         ("\"settings\"", "\"setings\""),
         ("\"lease\"", "\"leese\""),
