@@ -8,6 +8,11 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 /// Runs `body` in a new process with a limit of 3 s, and requires this text in its output.
 fn with_short_limit(test: &str, expected: &str, body: impl FnOnce()) {
     if std::env::var_os("HAS_SHORT_LIMIT").is_some() {
+        // If a run fails early, the body may wait for ever.
+        std::thread::spawn(|| {
+            std::thread::sleep(Duration::from_secs(120));
+            std::process::abort();
+        });
         body();
     } else {
         let variables = [("HAS_SHORT_LIMIT", "1"), ("INTERREGNUM_STEP_SECONDS", "3")];
