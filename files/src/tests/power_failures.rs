@@ -17,7 +17,7 @@ struct State {
 #[derive(Default)]
 struct Model {
     states: Vec<State>,
-    /// The index of the state with the first write to each block, or 0 if a sync or a truncation has followed.
+    /// The index of the state with the first write to each block, or 0 after a sync or after the block was cut off.
     first_writes: BTreeMap<usize, usize>,
 }
 
@@ -44,7 +44,9 @@ impl Model {
     fn resize(&mut self, length: usize) {
         let mut bytes = self.latest();
         bytes.resize(length, 0);
-        self.first_writes.values_mut().for_each(|index| *index = 0);
+        for (_, index) in self.first_writes.range_mut(length.div_ceil(BLOCK)..) {
+            *index = 0;
+        }
         self.states.push(State { bytes, written: 0..0 });
     }
 
@@ -135,6 +137,23 @@ fn a_lost_truncation_within_a_hole_does_not_tear_the_first_write_to_its_block() 
         lost_count += u32::from(found.len() > 1_100);
     }
     assert!(lost_count > 0);
+}
+
+#[test]
+fn a_truncation_does_not_keep_a_part_of_the_lost_first_write_to_its_block() {
+    let mut kept_count = 0;
+    for seed in 0..300 {
+        let mut computer = Computer::new(Level::Linux, seed);
+        computer.write("a", 5_000, &[1]);
+        computer.sync("a");
+        computer.write("a", 1_000, &[2; 50]);
+        computer.resize("a", 1_100);
+        computer.lose_power();
+        let found = computer.content("a").unwrap();
+        assert_eq!(found[1_000], found[1_049], "seed {seed}: {}", computer.summary());
+        kept_count += u32::from(found.len() == 1_100);
+    }
+    assert!(kept_count > 0);
 }
 
 fn check_power_failures(seeds: Range<u64>) {
