@@ -143,7 +143,8 @@ impl Story {
         for moment in &mut moments {
             moment.what = abridged(&values::fold_runs_of_nodes(&moment.what), MAX_MOMENT_CHARS);
         }
-        story.nodes = scene::most_eventful(histories, &lanes);
+        let involved = outcome.violation.as_ref().map_or(&[][..], |violation| &violation.nodes);
+        story.nodes = scene::most_eventful(histories, &lanes, involved);
         story.moments = moments;
         story.hidden_nodes = (chronicle.nodes.iter().count() - story.nodes.len()) as u64;
         story.links = scene::link_changes(chronicle, &story.nodes);

@@ -13,6 +13,8 @@ use serde::{Deserialize, Serialize};
 pub(crate) const MAX_NODES: usize = 8;
 /// The most of them that are chosen because a fault has stopped them. The others show where their roles have gone.
 const MAX_STOPPED_NODES: usize = 5;
+/// If a failure names more nodes, they get no precedence, because they would crowd out those that faults have hit.
+const MAX_INVOLVED_NODES: usize = 4;
 
 /// The condition of a node.
 #[derive(
@@ -96,8 +98,13 @@ pub(crate) fn moved_first<'l>(lanes: &[&'l RoleLane]) -> Vec<&'l RoleLane> {
     lanes
 }
 
-/// Returns the nodes that faults have stopped, then those that have taken a role over, and then others.
-pub(super) fn most_eventful(mut rest: Vec<NodeStates>, lanes: &[&RoleLane]) -> Vec<NodeStates> {
+/// Returns the nodes that are involved in the failure, then those that faults have stopped, then those that have taken a role
+/// over, and then others.
+pub(super) fn most_eventful(
+    mut rest: Vec<NodeStates>,
+    lanes: &[&RoleLane],
+    involved: &[u8],
+) -> Vec<NodeStates> {
     let mut successors = NodeSet::EMPTY;
     for pair in lanes.iter().flat_map(|lane| lane.terms.windows(2)) {
         if let Some(node) = node_of(&pair[1]).filter(|node| node_of(&pair[0]) != Some(*node)) {
@@ -109,6 +116,9 @@ pub(super) fn most_eventful(mut rest: Vec<NodeStates>, lanes: &[&RoleLane]) -> V
     let mut chosen = Vec::from_iter(rest.drain(..stopped_count.min(MAX_STOPPED_NODES)));
     rest.sort_by_key(|history| !successors.contains(NodeId(history.node)));
     chosen.extend(rest);
+    if involved.len() <= MAX_INVOLVED_NODES {
+        chosen.sort_by_key(|history| !involved.contains(&history.node));
+    }
     chosen.truncate(MAX_NODES);
     chosen
 }
@@ -163,4 +173,28 @@ impl Story {
 
 pub(crate) fn is_held_at(term: &HolderTerm, at_ns: u64) -> bool {
     term.from_ns <= at_ns && term.ended.as_ref().is_none_or(|(end_ns, _)| at_ns < *end_ns)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Condition, NodeId, NodeStates, most_eventful};
+
+    fn shown_after_crash_of_n10(involved: &[u8]) -> Vec<u8> {
+        let mut nodes = Vec::new();
+        for node in 0..12 {
+            nodes.push(NodeStates::new(NodeId(node), String::new()));
+        }
+        nodes[10].set_condition(1, Condition::Down);
+        most_eventful(nodes, &[], involved).iter().map(|history| history.node).collect()
+    }
+
+    #[test]
+    fn the_picture_of_a_large_cluster_has_the_nodes_of_the_failure() {
+        assert_eq!(shown_after_crash_of_n10(&[9, 11]), [9, 11, 10, 0, 1, 2, 3, 4]);
+    }
+
+    #[test]
+    fn a_failure_of_many_nodes_does_not_hide_the_crashed_one() {
+        assert!(shown_after_crash_of_n10(&[0, 1, 2, 3, 4, 5, 6, 7]).contains(&10));
+    }
 }
