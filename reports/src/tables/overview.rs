@@ -107,8 +107,7 @@ impl Overview {
             by_verdict = "0 passed".to_owned();
         }
         let verified = format_number(campaign.verified);
-        overview.effort =
-            format!("{by_verdict}; {verified} repeated to check that they are deterministic");
+        overview.effort = format!("{by_verdict}; {verified} checked for determinism");
         let fixed = campaign.fixed_findings().map(|known| {
             let advice = "Move it to your scenarios to keep it as a regression test";
             Text::toned(Tone::Good, format!("Fixed: {} no longer fails. {advice}", known.case.path))
