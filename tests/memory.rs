@@ -9,16 +9,18 @@ use std::fs::File;
 use std::process::Stdio;
 
 /// Runs a command on a scenario that must pass. Returns the peak memory of the process in bytes, and its JSON result.
-fn peak_bytes(command: &str, scenario: &Value) -> (u64, Value) {
+fn peak_bytes(subcommand: &str, scenario: &Value) -> (u64, Value) {
     let folder = Folder::with("scenario.json", scenario);
-    let mut command = folder.command(&format!("{command} scenario.json --jobs 1 --format json"));
+    // The process grows by 3 MiB in its last milliseconds, which samples can miss. GNU time gets the peak after the end.
+    let mut command = process::piped("time");
+    command.args(["--format=%M", "--output=peak", env!("CARGO_BIN_EXE_interregnum"), subcommand]);
+    command.args(["scenario.json", "--jobs=1", "--format=json"]).current_dir(folder.path());
     // Huge pages would make the process grow in steps of 2 MiB.
     command.env("MIMALLOC_ALLOW_THP", "0");
     command.stdout(File::create(folder.join("result")).unwrap()).stderr(Stdio::null());
-    let mut child = command.spawn().unwrap();
-    let peak = process::peak_bytes(&mut child, u64::MAX);
-    assert!(child.wait().unwrap().success(), "{scenario}");
-    (peak, folder.read_json("result"))
+    assert!(command.status().expect("GNU time is installed").success(), "{scenario}");
+    let peak_kib = folder.read_json("peak").as_u64().unwrap();
+    (peak_kib << 10, folder.read_json("result"))
 }
 
 #[test]
