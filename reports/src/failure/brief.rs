@@ -1,7 +1,7 @@
 //! The story of a failure: the few moments and steps that lead to it.
 //!
 //! The evidence and the step in which the planted bug acts are always told. The latest faults come next, then the moments of the
-//! run that name the same things as the failure, and then the nearest causes, until the rows are used up.
+//! run that name the same things as the failure, the latest lost write, and the nearest causes, until the rows are used up.
 
 use super::brief_wording::BriefNarrator;
 use super::evidence::PlacedEvidence;
@@ -95,7 +95,15 @@ impl Brief<'_, '_> {
                 && (step.lines.len() == 1 || self.narrator.folds)
                 && !self.narrator.tells_lost_write(step)
         };
-        let ranking = rank_briefly(self.narrator.narrator.steps, self.origin, &folded, &is_told);
+        let mut ranking =
+            rank_briefly(self.narrator.narrator.steps, self.origin, &folded, &is_told);
+        // A lost write does its harm much later, so the direct causes of the evidence would use up the rows.
+        if let Some(loss) = self.latest_loss()
+            && !ranking.needed.contains(&loss)
+        {
+            ranking.further.retain(|index| *index != loss);
+            ranking.further.insert(0, loss);
+        }
 
         let mut chosen = Chosen::default();
         story.notes = notes.iter().take(MAX_NOTES).map(|note| self.shortened(note)).collect();
@@ -137,6 +145,16 @@ impl Brief<'_, '_> {
         story.moments = chosen.moments.into_iter().map(|(_, moment)| moment).collect();
         story.left_out = (count_faults(&whole) - count_faults(&story.moments)) as u64;
         story
+    }
+
+    /// Returns the latest step that loses a write, if possible on a node that the failure names.
+    fn latest_loss(&self) -> Option<usize> {
+        let all = &self.narrator.narrator.steps.all;
+        let losses = (0..all.len()).filter(|index| self.narrator.tells_lost_write(&all[*index]));
+        losses.max_by_key(|index| {
+            let node = node_number(all[*index].actor());
+            (node.is_some_and(|node| self.violation.nodes.contains(&node)), *index)
+        })
     }
 
     /// Returns the moment of a step. If only a lower layer acts in it, the system's words for that time replace it, and are removed

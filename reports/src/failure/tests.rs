@@ -145,6 +145,23 @@ fn a_lost_write_is_shown_after_many_later_restarts() {
 }
 
 #[test]
+fn the_short_story_has_an_early_lost_write_of_another_node() {
+    let trace = trace(&format!(
+        "n1<n0 delivered Ask
+         n1 written vol0#1 Term(4)
+         n1 crashed Power
+         n1 forgotten on n1 vol0#1 ^1
+         {}n0 fired Vote",
+        "n0 crashed Crash\nn0 booted life 2\n".repeat(20)
+    ));
+    let mut outcome = failed(&trace, "wrong", Vec::new());
+    outcome.violation.as_mut().unwrap().nodes = vec![0];
+    let moments = explained(&outcome, &trace).story.unwrap().moments;
+    let loss = "n1 loses power: loses the unsynced Term(4)";
+    assert!(moments.iter().any(|moment| moment.what == loss), "{moments:#?}");
+}
+
+#[test]
 fn an_earlier_step_with_a_rare_name_is_added_and_one_with_a_common_name_is_not() {
     let noise = "n2 fired Beat\nn2<n3 sent Ping { ballot: b1 }\n".repeat(50);
     let trace = trace(&format!(
