@@ -14,7 +14,7 @@ pub(crate) const MAX_NODES: usize = 8;
 /// The most of them that are chosen because a fault has stopped them. The others show where their roles have gone.
 const MAX_STOPPED_NODES: usize = 5;
 /// If a failure names more nodes, they get no precedence, because they would crowd out those that faults have hit.
-const MAX_INVOLVED_NODES: usize = 4;
+const MAX_INVOLVED_NODES: usize = 3;
 
 /// The condition of a node.
 #[derive(
