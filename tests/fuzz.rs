@@ -559,7 +559,7 @@ fn a_campaign_in_which_no_run_ends_says_what_to_do() {
     let (exit, text, error) = folder.run("fuzz endless.json --for 10ms --out out");
     assert_eq!(exit, Some(4), "{text}{error}");
     assert!(text.contains("1 scenario did not run. Give the campaign more time"), "{text}");
-    assert!(text.contains("0 passed; 0 repeated"), "{text}");
+    assert!(text.contains("0 passed; 0 checked"), "{text}");
 }
 
 #[test]
