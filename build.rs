@@ -11,7 +11,7 @@ const SCENARIOS: &str = "scenarios";
 /// The files of this package that can change a run.
 const OWN_SOURCES: &[&str] = &["Cargo.lock", "Cargo.toml", "build.rs", "src", SCENARIOS];
 
-/// The folders of the crates below the command. `tests/tidy/shared_build.rs` checks that none is missing.
+/// The folders of the crates below the command. `tests/tidy/dependencies.rs` checks that none is missing.
 const CRATES: &[&str] = &[
     "assertions",
     "core",

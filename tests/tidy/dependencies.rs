@@ -5,6 +5,8 @@
 use crate::assert_none;
 use crate::tree::{self, systems};
 use serde::Deserialize;
+use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::process::Command;
 
 /// The layers, and the layers that each may depend on. Dependencies for tests and builds count, too.
@@ -96,6 +98,8 @@ struct Package {
 struct Dependency {
     name: String,
     kind: Option<String>,
+    /// The folder of a crate of the workspace.
+    path: Option<PathBuf>,
 }
 
 impl Dependency {
@@ -132,6 +136,30 @@ fn the_core_has_few_dependencies() {
     assert_eq!(built_from, CORE_DEPENDENCIES, "The core must have no other dependencies");
 }
 
+/// Otherwise an edit of that crate would keep a clean version, which `replay --of` trusts.
+#[test]
+fn the_build_script_watches_each_crate_of_the_command() {
+    let packages = workspace();
+    let root = tree::root().canonicalize().unwrap();
+    let mut folders = BTreeSet::new();
+    let mut pending = vec!["interregnum"];
+    while let Some(name) = pending.pop() {
+        let package = packages.iter().find(|package| package.name == name).unwrap();
+        for dependency in &package.dependencies {
+            let Some(path) = &dependency.path else { continue };
+            let path = path.canonicalize().unwrap();
+            let folder = path.strip_prefix(&root).unwrap().display().to_string();
+            if !dependency.is_for_tests() && folders.insert(folder) {
+                pending.push(&dependency.name);
+            }
+        }
+    }
+    assert!(folders.contains("wasi") && folders.contains("core/derive"), "{folders:?}");
+    let script = &tree::file("build.rs").unwrap().text;
+    folders.retain(|folder| !script.contains(&format!("\"{folder}\",")));
+    assert!(folders.is_empty(), "add these folders to `CRATES` in build.rs: {folders:?}");
+}
+
 /// Returns true if a package of the workspace may depend on another one.
 fn may_depend(package: &str, dependency: &Dependency) -> bool {
     let layer = |name: &str| LAYERS.iter().find(|(layer, _)| *layer == name);
@@ -156,7 +184,8 @@ fn may_depend(package: &str, dependency: &Dependency) -> bool {
     }
 }
 
-/// Returns all packages of the workspace, with their dependencies of every kind and for every target.
+/// Returns all packages of the workspace, with their dependencies of every kind and for every target. This reads only
+/// their manifests, so it needs no crate that the tests have not downloaded.
 fn workspace() -> Vec<Package> {
     let arguments = ["metadata", "--format-version=1", "--no-deps", "--offline"];
     let output = Command::new(env!("CARGO")).args(arguments).current_dir(tree::root()).output();
@@ -169,7 +198,8 @@ fn workspace() -> Vec<Package> {
 #[test]
 fn the_core_may_depend_on_no_higher_layer_but_on_crates_for_tests() {
     let is_allowed = |name: &str, kind: Option<&str>| {
-        let dependency = Dependency { name: name.to_owned(), kind: kind.map(str::to_owned) };
+        let dependency =
+            Dependency { name: name.to_owned(), kind: kind.map(str::to_owned), path: None };
         may_depend("interregnum-core", &dependency)
     };
     assert!(!is_allowed("interregnum-sim", None) && !is_allowed("interregnum", Some("build")));

@@ -35,21 +35,6 @@ fn the_command_and_the_tests_share_all_libraries() {
     );
 }
 
-/// Otherwise an edit of that crate would keep a clean version, which `replay --of` trusts.
-#[test]
-fn the_build_script_watches_each_crate_of_the_command() {
-    let script = &tree::file("build.rs").unwrap().text;
-    let root = format!("({}/", tree::root().display());
-    let crates = crates_of_the_command(&["--edges", "normal", "--all-features"]);
-    let mut folders = BTreeSet::new();
-    for line in crates.values().flatten() {
-        folders.extend(line.split_once(&root).and_then(|(_, rest)| rest.split(')').next()));
-    }
-    assert!(folders.contains("wasi"), "{folders:?}");
-    folders.retain(|folder| !script.contains(&format!("\"{folder}\",")));
-    assert!(folders.is_empty(), "add these folders to `CRATES` in build.rs: {folders:?}");
-}
-
 /// Returns the name and the version in a line of the tree.
 fn package_of(line: &str) -> &str {
     line.rsplit_once(" [").unwrap().0
