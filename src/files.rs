@@ -36,7 +36,12 @@ pub(crate) fn write_temporary_files<'f>(
 
 /// Gives a complete file its final name.
 pub(crate) fn persist(file: NamedTempFile, path: &Path) -> Result<(), String> {
-    file.persist(path).map(drop).map_err(|error| write_error(path, &error.error))
+    // On Windows, the crate's own `persist` cannot replace a file that is open, such as the journal of a campaign.
+    let (_, temporary) = file.keep().map_err(|error| write_error(path, &error.error))?;
+    fs::rename(&temporary, path).map_err(|error| {
+        drop(fs::remove_file(&temporary));
+        write_error(path, &error)
+    })
 }
 
 /// Writes a temporary file with this text.

@@ -67,6 +67,7 @@ pub fn run_program(program: &Program) -> ExitCode {
     let mut io = Io::standard_streams();
     silence_panics();
     let exit = run_program_with_args(program, std::env::args_os(), &mut io);
+    #[cfg(unix)]
     signals::end_after_ctrl_c();
     ExitCode::from(exit as u8)
 }

@@ -1,7 +1,7 @@
 //! Tests of `interregnum explore`: results, messages, stored histories and refused scenarios.
 
 use crate::fixtures::{Folder, json_of};
-use crate::process::{self, Ended};
+use crate::process::Ended;
 use serde_json::{Value, json};
 use std::fmt::Display;
 use std::fs;
@@ -320,7 +320,7 @@ fn a_search_uses_its_memory_and_exceeds_it_by_a_fifth_at_most() {
     let folder = Folder::with("wide.json", wide_model());
     let mut child =
         folder.spawn(&format!("explore wide.json --quiet --jobs 2 --memory {LIMIT_MIB}"));
-    let peak_mib = process::peak_bytes(&mut child, (2 * LIMIT_MIB) << 20) >> 20;
+    let peak_mib = crate::process::peak_bytes(&mut child, (2 * LIMIT_MIB) << 20) >> 20;
     assert!((LIMIT_MIB / 2..=LIMIT_MIB * 6 / 5).contains(&peak_mib), "{peak_mib} MiB");
     assert_eq!(child.wait().unwrap().code(), Some(3));
 }

@@ -19,6 +19,9 @@ use tempfile::NamedTempFile;
 /// The name of the list.
 pub(crate) const LIST_FILE: &str = ".interregnum-files";
 
+/// The file whose lock claims the folder. On Windows, a lock on the list would keep this process from reading it, too.
+const LOCK_FILE: &str = if cfg!(windows) { ".interregnum-report-lock" } else { LIST_FILE };
+
 /// The file names of results.
 pub(crate) const RESULT_FILES: [&str; 3] = ["results.json", "audit.json", "fuzz.json"];
 
@@ -253,12 +256,14 @@ pub(crate) fn claim_folder(folder: &Path) -> Result<fs::File, String> {
     if is_campaign(folder) {
         return Err(format!("{name}: this folder belongs to `fuzz`; use --out with another one"));
     }
-    let file = fs::File::options().create(true).append(true).open(&list);
-    lock_file(file.map_err(|error| write_error(folder, &error))?, folder)
+    lock_file(folder, LOCK_FILE)
 }
 
-/// Locks a file in `folder`. The operating system unlocks it when the process ends.
-pub(crate) fn lock_file(file: fs::File, folder: &Path) -> Result<fs::File, String> {
+/// Locks a file in `folder`, and creates it if it is missing. The operating system unlocks it when the process ends.
+pub(crate) fn lock_file(folder: &Path, name: &str) -> Result<fs::File, String> {
+    // Windows cannot lock a file that is open only for appending.
+    let file = fs::File::options().create(true).read(true).append(true).open(folder.join(name));
+    let file = file.map_err(|error| write_error(folder, &error))?;
     match file.try_lock() {
         Ok(()) => Ok(file),
         Err(TryLockError::Error(error)) => Err(write_error(folder, &error)),

@@ -19,8 +19,7 @@ pub(super) fn claim(folder: &Path) -> Result<File, String> {
             "{folder}: this folder contains other files; use --out with a new or empty folder"
         ));
     }
-    let file = File::options().create(true).append(true).open(&path).map_err(with_path)?;
-    let file = lock_file(file, folder)?;
+    let file = lock_file(folder, LOCK)?;
     remove_temporary_files(folder);
     Ok(file)
 }

@@ -10,7 +10,7 @@ use interregnum_reports::fuzz::{CampaignResults, FurtherFinding};
 use interregnum_reports::stored;
 use std::collections::BTreeSet;
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, ErrorKind, Write};
+use std::io::{self, BufRead, BufReader, ErrorKind, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
 /// The most findings in a list. It limits the size of the file and the memory. Later findings are only counted.
@@ -57,8 +57,11 @@ impl FurtherFindings {
     fn append(&mut self, further: &FurtherFinding) -> io::Result<()> {
         if self.file.is_none() {
             fs::create_dir_all(self.path.parent().unwrap_or(Path::new("")))?;
-            let file = File::options().create(true).append(true).open(&self.path)?;
+            // Windows cannot shorten a file that is open for appending.
+            let mut file =
+                File::options().create(true).write(true).truncate(false).open(&self.path)?;
             file.set_len(self.complete_bytes)?;
+            file.seek(SeekFrom::End(0))?;
             self.file = Some(file);
         }
         let line = serde_json::to_string(further)? + "\n";

@@ -1,4 +1,4 @@
-//! Handles Ctrl-C and other signals.
+//! Handles the signals of Unix.
 
 use crate::exit::Exit;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGXFSZ};
