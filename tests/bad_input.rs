@@ -3,7 +3,7 @@
 #![cfg(unix)]
 
 use crate::fixtures::{ENDLESS, Folder, SHORT, json_of};
-use crate::process::{Ended, piped, wait_for};
+use crate::process::{Ended, Running, piped, wait_for};
 use std::fs::{self, File};
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
@@ -152,7 +152,7 @@ fn write_errors_are_explained() {
     let folder = Folder::with("short.json", SHORT);
     let mut full = folder.command("run short.json");
     full.stdout(File::options().write(true).open("/dev/full").unwrap());
-    let (exit, _, error) = wait_for(full.spawn().unwrap());
+    let (exit, _, error) = wait_for(Running::start(&mut full));
     assert_eq!(exit, Some(2));
     assert_eq!(
         error,
@@ -285,7 +285,7 @@ fn too_many_jobs_are_reported() {
         let mut command = as_nobody(&folder, &format!("{args} --jobs 1024"));
         // Shells use different letters for this limit.
         command.env("LIMIT", "ulimit -u 8 2>/dev/null || ulimit -p 8");
-        let (exit, text, error) = wait_for(command.spawn().unwrap());
+        let (exit, text, error) = wait_for(Running::start(&mut command));
         assert_eq!((exit, text.as_str()), (Some(2), ""), "{error}");
         assert_eq!(
             error,
@@ -320,7 +320,7 @@ fn missing_permissions_are_reported_with_advice() {
             "name a file in a folder that can be written",
         ),
     ] {
-        let child = as_nobody(&folder, args).spawn().unwrap();
+        let child = Running::start(&mut as_nobody(&folder, args));
         let (exit, text, error) = wait_for(child);
         assert_eq!((exit, text.as_str()), (Some(2), ""), "{args:?}: {error}");
         assert_eq!(error, format!("error: {path}: permission denied; {hint}\n"), "{args:?}");

@@ -1,7 +1,7 @@
 //! Tests of the command that transcripts cannot express: files, pipes, signals, environment variables and `--jobs`.
 
 use crate::fixtures::{Folder, in_one_row, interregnum, toy_scenario};
-use crate::process::{self, Ended, wait_for};
+use crate::process::{self, Ended, Running, wait_for};
 use crate::support;
 use crate::toy_system;
 use interregnum::{Exit, Program};
@@ -111,14 +111,14 @@ fn the_seed_in_a_file_overrides_the_environment() {
 
 #[test]
 fn a_replay_passes_if_its_reader_closes_the_pipe() {
-    let mut child = toy_process("replay", "--seed 1").spawn().unwrap();
+    let mut child = Running::start(&mut toy_process("replay", "--seed 1"));
     drop(child.stdout.take());
     assert_eq!(wait_for(child), (Some(0), String::new(), String::new()));
 }
 
 #[test]
 fn a_run_without_a_reader_stops_without_an_error() {
-    let mut child = toy_process("run", "--format json --seeds 0..100000000").spawn().unwrap();
+    let mut child = Running::start(&mut toy_process("run", "--format json --seeds 0..100000000"));
     child.stdout.take().unwrap().read_exact(&mut [0; 64]).unwrap();
     assert_eq!(wait_for(child), (Some(3), String::new(), String::new()), "not all seeds were run");
 }
@@ -129,12 +129,11 @@ fn an_interrupted_run_keeps_its_results() {
     let folder = Folder::new();
     let out = folder.join("new/report");
     let mut command = toy_process("run", "--seeds 0..100000000 --format json --out");
-    let mut child = command.arg(&out).spawn().unwrap();
+    let mut child = Running::start(command.arg(&out));
     let mut stdout = child.stdout.take().unwrap();
     let mut text = vec![0; 4096];
     stdout.read_exact(&mut text).unwrap();
-    let kill = Command::new("kill").arg("-INT").arg(child.id().to_string()).status().unwrap();
-    assert!(kill.success());
+    process::send(&child, process::Signal::INT);
     stdout.read_to_end(&mut text).unwrap();
     assert_eq!(wait_for(child).0, Some(3));
     let document: Value = serde_json::from_slice(&text).unwrap();

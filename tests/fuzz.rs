@@ -2,7 +2,7 @@
 #![cfg(unix)]
 
 use crate::fixtures::{ENDLESS, FAILS_EARLY, Folder, SHORT, failing, json_of, read_files};
-use crate::process::{self, Ended, wait_for};
+use crate::process::{self, Ended, Running, Signal, wait_for};
 use interregnum_core::Fingerprint;
 use interregnum_sim::campaign::fuzz::{FuzzCampaign, ScenarioProgress, Shard};
 use interregnum_sim::registry::load_scenario;
@@ -11,7 +11,7 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 /// Returns a folder with two scenarios that do not expect their planted bugs. Both fail after few events, because a
@@ -55,16 +55,16 @@ fn run_with_signals(folder: &Folder, args: &str, kills: u64, whole_time: Duratio
     let mut random = kills;
     let mut killed = 0;
     while killed < kills {
-        let mut child = folder.command(args).stdout(Stdio::null()).spawn().unwrap();
+        let mut child = Running::start(folder.command(args).stdout(Stdio::null()));
         random =
             random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         std::thread::sleep(longest_life * u32::try_from(random >> 55).unwrap() / 512);
         if child.try_wait().unwrap().is_some() {
             break;
         }
-        let signal = ["-KILL", "-INT", "-TERM"][usize::try_from(killed % 3).unwrap()];
-        let pid = child.id().to_string();
-        assert!(Command::new("kill").args([signal, &pid]).status().unwrap().success());
+        let signal =
+            [Signal::KILL, Signal::INT, Signal::TERM][usize::try_from(killed % 3).unwrap()];
+        process::send(&child, signal);
         wait_for(child);
         killed += 1;
     }

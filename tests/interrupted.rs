@@ -2,24 +2,23 @@
 #![cfg(target_os = "linux")]
 
 use crate::fixtures::{ENDLESS, FAILS_EARLY, Folder, PLANTED, failing, json_of};
-use crate::process::{Ended, TIME_LIMIT, piped, wait_for};
+use crate::process::{Ended, Running, Signal, TIME_LIMIT, piped, send, wait_for};
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read, Write};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
 /// Starts the command, sends it the signal of Ctrl-C, and waits for its end.
 fn run_interrupted(folder: &Folder, args: &str) -> Ended {
     let child = folder.spawn(args);
-    signal(&child, "-INT");
+    signal(&child, Signal::INT);
     wait_for(child)
 }
 
 /// Sends a signal after the process has installed its handlers and started the run.
-fn signal(child: &Child, signal: &str) {
-    let pid = child.id().to_string();
-    wait_for_run(&pid);
-    assert!(Command::new("kill").args([signal, &pid]).status().unwrap().success());
+fn signal(child: &Child, signal: Signal) {
+    wait_for_run(&child.id().to_string());
+    send(child, signal);
 }
 
 /// Waits until the process has installed its handlers and started the run.
@@ -30,7 +29,9 @@ fn wait_for_run(pid: &str) {
         let caught = status.lines().find_map(|line| line.strip_prefix("SigCgt:")).unwrap();
         u64::from_str_radix(caught.trim(), 16).unwrap() & 0b10 != 0
     };
+    let began = Instant::now();
     while !handles() {
+        assert!(began.elapsed() < TIME_LIMIT, "the process does not handle SIGINT");
         std::thread::sleep(Duration::from_millis(5));
     }
     wait_for_work(pid, Duration::from_millis(300));
@@ -53,6 +54,20 @@ fn cpu_time(pid: &str) -> Duration {
     let fields: Vec<_> = stat.rsplit_once(") ").unwrap().1.split(' ').collect();
     assert_ne!(fields[0], "Z", "the process has ended");
     Duration::from_millis(10) * fields[11].parse::<u32>().unwrap()
+}
+
+#[test]
+fn a_test_that_panics_leaves_no_process() {
+    let folder = Folder::with("endless.json", ENDLESS);
+    let child = folder.spawn("run endless.json");
+    let pid = child.id().to_string();
+    wait_for_run(&pid);
+    let test = std::thread::spawn(move || {
+        let _child = child;
+        panic!("the test fails while its process runs");
+    });
+    assert!(test.join().is_err());
+    assert!(!fs::exists(format!("/proc/{pid}")).unwrap());
 }
 
 #[test]
@@ -92,6 +107,7 @@ done"#;
 /// A terminal sends the signal of Ctrl-C to the shell and to the command. The shell ends its loop only if the signal has
 /// ended the command, too.
 #[test]
+#[ignore = "needs script"]
 fn ctrl_c_ends_a_shell_loop() {
     let folder = Folder::with("endless.json", ENDLESS);
     let shell = ["bash", "-c", LOOP, env!("CARGO_BIN_EXE_interregnum")];
@@ -100,9 +116,11 @@ fn ctrl_c_ends_a_shell_loop() {
     let mut command = piped("script");
     command.args(["--quiet", "--return", "--command", &shell, "/dev/null"]);
     command.current_dir(folder.path()).stdin(Stdio::piped());
-    let mut child = command.spawn().unwrap();
+    let mut child = Running::start(&mut command);
     let read_pid = || fs::read_to_string(folder.join("pid")).unwrap_or_default();
+    let began = Instant::now();
     while !read_pid().ends_with('\n') {
+        assert!(began.elapsed() < TIME_LIMIT, "the shell does not start the command");
         std::thread::sleep(Duration::from_millis(5));
     }
     wait_for_run(read_pid().trim());
@@ -118,11 +136,11 @@ fn ctrl_c_ends_a_shell_loop() {
 #[test]
 fn failures_are_printed_before_a_campaign_is_killed() {
     let folder = Folder::with("found.json", failing(PLANTED));
-    for (signal, form) in [("-TERM", "human"), ("-HUP", "json")] {
+    for (signal, form) in [(Signal::TERM, "human"), (Signal::HUP, "json")] {
         let results = folder.join(form);
         let mut command =
             folder.command(&format!("run found.json --seeds 0..100000000 --format {form}"));
-        let mut child = command.stdout(File::create(&results).unwrap()).spawn().unwrap();
+        let mut child = Running::start(command.stdout(File::create(&results).unwrap()));
         let mut stderr = BufReader::new(child.stderr.take().unwrap());
         let mut failure = String::new();
         let mut replay = String::new();
@@ -131,9 +149,9 @@ fn failures_are_printed_before_a_campaign_is_killed() {
         assert!(failure.starts_with("✘ failed  seed 0x") && failure.contains("A2"), "{failure}");
         assert!(replay.starts_with("interregnum replay found.json --seed 0x"), "{replay}");
         // `timeout` sends the signal to the command and to its process group, so it arrives twice.
-        let pid = child.id().to_string();
-        assert!(Command::new("kill").args([signal, &pid, &pid]).status().unwrap().success());
-        assert_eq!(wait_for(child).0, Some(1), "{signal}");
+        send(&child, signal);
+        send(&child, signal);
+        assert_eq!(wait_for(child).0, Some(1), "{signal:?}");
         let mut error = String::new();
         stderr.read_to_string(&mut error).unwrap();
         assert!(error.contains("interrupted; the results so far are kept"), "{error}");
@@ -156,11 +174,11 @@ fn under_nohup_a_run_continues_after_sighup() {
     let folder = Folder::with("endless.json", ENDLESS);
     let mut command = piped("nohup");
     command.arg(env!("CARGO_BIN_EXE_interregnum")).args(["run", "endless.json"]);
-    let mut child = command.current_dir(folder.path()).spawn().unwrap();
-    signal(&child, "-HUP");
+    let mut child = Running::start(command.current_dir(folder.path()));
+    signal(&child, Signal::HUP);
     std::thread::sleep(Duration::from_millis(300));
-    assert!(child.try_wait().unwrap().is_none(), "{:?}", child.wait_with_output());
-    signal(&child, "-TERM");
+    assert!(child.try_wait().unwrap().is_none(), "{:?}", wait_for(child));
+    signal(&child, Signal::TERM);
     let (exit, _, error) = wait_for(child);
     assert_eq!(exit, Some(3), "{error}");
 }
@@ -180,7 +198,7 @@ fn an_interrupt_during_the_recording_is_reported() {
     let mut attempts = waits.map(|wait| {
         let child = folder.spawn(args);
         wait_for_work(&child.id().to_string(), wait);
-        signal(&child, "-INT");
+        signal(&child, Signal::INT);
         let (exit, _, error) = wait_for(child);
         (exit, folder.read_json("out/results.json"), error)
     });

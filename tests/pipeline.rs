@@ -65,7 +65,7 @@ fn completions_contain_every_subcommand() {
 /// Lets the shell check the syntax of its completion script.
 fn check_completions(shell: &str) {
     let (_, script, _) = Folder::new().run(&format!("completions {shell}"));
-    let mut child = Command::new(shell).arg("-n").stdin(Stdio::piped()).spawn().unwrap();
+    let mut child = process::Running::start(Command::new(shell).arg("-n").stdin(Stdio::piped()));
     child.stdin.take().unwrap().write_all(script.as_bytes()).unwrap();
     assert!(child.wait().unwrap().success(), "{shell}");
 }

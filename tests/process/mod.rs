@@ -1,8 +1,14 @@
 //! Runs the command as a separate process.
 
+mod running;
+
+pub(crate) use running::Running;
+#[cfg(unix)]
+pub(crate) use rustix::process::Signal;
 use std::ffi::OsStr;
+use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 /// The time limit for commands in tests. It only ends a test that would hang.
@@ -38,25 +44,32 @@ pub(crate) fn piped(program: impl AsRef<OsStr>) -> Command {
 }
 
 pub(crate) fn run(command: &mut Command) -> Ended {
-    ended(command.output().unwrap())
+    let output = command.output().unwrap();
+    let text = |bytes| String::from_utf8(bytes).unwrap();
+    (output.status.code(), text(output.stdout), text(output.stderr))
 }
 
 /// Waits for a process that must end soon.
-pub(crate) fn wait_for(mut child: Child) -> Ended {
+pub(crate) fn wait_for(mut child: Running) -> Ended {
     let began = Instant::now();
     while child.try_wait().unwrap().is_none() {
         if began.elapsed() > TIME_LIMIT {
             child.kill().unwrap();
-            panic!("the process did not end: {:?}", child.wait_with_output());
+            panic!("the process did not end: {}", rest_of(child.stderr.take()));
         }
         std::thread::sleep(Duration::from_millis(10));
     }
-    ended(child.wait_with_output().unwrap())
+    (child.wait().unwrap().code(), rest_of(child.stdout.take()), rest_of(child.stderr.take()))
 }
 
-fn ended(output: Output) -> Ended {
-    let text = |bytes| String::from_utf8(bytes).unwrap();
-    (output.status.code(), text(output.stdout), text(output.stderr))
+/// Returns the unread text of a pipe, unless the test has taken that pipe.
+fn rest_of(pipe: Option<impl Read>) -> String {
+    pipe.map_or_else(String::new, |pipe| std::io::read_to_string(pipe).unwrap())
+}
+
+#[cfg(unix)]
+pub(crate) fn send(child: &Child, signal: Signal) {
+    rustix::process::kill_process(rustix::process::Pid::from_child(child), signal).unwrap();
 }
 
 /// Waits until a process ends, and returns its peak memory in bytes. Kills it if that exceeds `max_bytes`.

@@ -82,6 +82,8 @@ fn a_fault_follows_another_one_on_the_same_node() {
 #[test]
 fn mistakes_in_seams_and_their_targets_are_named() {
     let folder = payments();
+    // No program starts here, but the command looks for each, and a computer may lack Perl.
+    folder.edit("p.json", |file| file["servers"][0]["command"] = json!(["true"]));
     for (target, when, expected) in [
         (json!("bank"), json!({ "seam": "send:payr" }), "`payer`"),
         (json!("bank"), json!({ "seam": "command-ends:rst" }), "`rest`"),

@@ -7,6 +7,8 @@ mod durability;
 mod files;
 mod io;
 mod nodes;
+#[path = "../../../tests/process/running.rs"]
+mod running;
 mod support;
 mod tasks;
 #[path = "../../../examples/tickets/test.rs"]

@@ -1,5 +1,6 @@
 //! Runs probes.
 
+use crate::running::Running;
 use interregnum_linux::prelude::*;
 use interregnum_sim::registry::PreparedScenario;
 use interregnum_sim::scenario::Scenario;
@@ -51,7 +52,8 @@ pub(crate) fn same_as_on_linux_with(probe: &str, seeds: Range<u64>) {
 fn printed_on_linux(probe: &str) -> Vec<String> {
     let folder = tempfile::tempdir().unwrap();
     let (mut reader, writer) = std::io::pipe().unwrap();
-    let mut child = Command::new(PROBE)
+    let mut command = Command::new(PROBE);
+    command
         .arg("without-inherited")
         .args(probe.split(' '))
         .current_dir(&folder)
@@ -59,9 +61,10 @@ fn printed_on_linux(probe: &str) -> Vec<String> {
         .env("PATH", "/usr/bin:/bin")
         .stdin(Stdio::null())
         .stdout(writer.try_clone().unwrap())
-        .stderr(writer)
-        .spawn()
-        .unwrap();
+        .stderr(writer);
+    let mut child = Running::start(&mut command);
+    // The command holds the writing end of the pipe open.
+    drop(command);
     let mut bytes = Vec::new();
     reader.read_to_end(&mut bytes).unwrap();
     let text = String::from_utf8_lossy(&bytes);

@@ -1,8 +1,9 @@
 //! Processes, threads, signals and clocks, and the limits of programs that misbehave.
 
+use crate::running::Running;
 use crate::support::{failure_of, printed_by, same_as_on_linux};
 use std::collections::BTreeSet;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 use std::{env, fs, thread};
 
@@ -111,11 +112,12 @@ fn a_call_of_32_bits_never_reaches_the_real_kernel() {
 
 const INNER_PROBE: &str = "INTERREGNUM_TEST_PROBE";
 
-/// Runs a test again in a process of its own, with a probe for it.
-fn start_again(test: &str, probe: &str, step_seconds: &str) -> Child {
+/// Returns a command that runs a test again, with a probe for it.
+fn again(test: &str, probe: &str, step_seconds: &str) -> Command {
     let mut command = Command::new(env::current_exe().unwrap());
     command.args(["--exact", test, "--nocapture"]).env(INNER_PROBE, probe);
-    command.env("INTERREGNUM_STEP_SECONDS", step_seconds).stdout(Stdio::piped()).spawn().unwrap()
+    command.env("INTERREGNUM_STEP_SECONDS", step_seconds).stdout(Stdio::piped());
+    command
 }
 
 #[test]
@@ -123,12 +125,9 @@ fn a_program_that_computes_without_end_meets_a_limit() {
     if let Ok(probe) = env::var(INNER_PROBE) {
         println!("{}", failure_of(&probe));
     } else {
-        let inner = start_again(
-            "tasks::a_program_that_computes_without_end_meets_a_limit",
-            "computes",
-            "1",
-        );
-        let printed = String::from_utf8(inner.wait_with_output().unwrap().stdout).unwrap();
+        let mut inner =
+            again("tasks::a_program_that_computes_without_end_meets_a_limit", "computes", "1");
+        let printed = String::from_utf8(inner.output().unwrap().stdout).unwrap();
         assert!(printed.contains("has computed for 1 s of processor time"), "{printed}");
     }
 }
@@ -140,7 +139,7 @@ fn a_thread_that_polls_and_counts_gives_way_at_the_same_count_in_each_run() {
         assert!(first == second && first[0].starts_with("counted "), "{first:?} {second:?}");
     } else {
         let name = "tasks::a_thread_that_polls_and_counts_gives_way_at_the_same_count_in_each_run";
-        let output = start_again(name, "polls-and-counts", "1").wait_with_output().unwrap();
+        let output = again(name, "polls-and-counts", "1").output().unwrap();
         assert!(String::from_utf8(output.stdout).unwrap().contains("1 passed"));
     }
 }
@@ -176,8 +175,11 @@ fn no_process_stays_when_the_test_is_killed() {
     if let Ok(probe) = env::var(INNER_PROBE) {
         failure_of(&probe);
     } else {
-        let mut inner =
-            start_again("tasks::no_process_stays_when_the_test_is_killed", "stays", "30");
+        let mut inner = Running::start(&mut again(
+            "tasks::no_process_stays_when_the_test_is_killed",
+            "stays",
+            "30",
+        ));
         let mut children = Vec::new();
         wait_until("the start of the program and its child", || {
             let names = fs::read_dir("/proc").unwrap().map(|entry| entry.unwrap().file_name());

@@ -480,6 +480,7 @@ impl Drop for Cluster {
         if let Some(cgroup) = &self.cgroup {
             remove_cgroup(cgroup);
         }
+        process::kill_all_in(self.folder.path());
         let files = fs::read_dir(self.folder.path()).into_iter().flatten().flatten();
         for path in
             files.map(|file| file.path()).filter(|path| thread::panicking() && path.is_file())

@@ -66,6 +66,17 @@ pub(crate) fn signal(pid: i32, signal: Signal) {
     let _ = kill(Pid::from_raw(pid), signal);
 }
 
+/// Kills the processes that work in a test's own folder. Without a cgroup, nothing else knows the daemons of its programs.
+pub(super) fn kill_all_in(folder: &Path) {
+    for entry in fs::read_dir("/proc").into_iter().flatten().flatten() {
+        if let Ok(pid) = entry.file_name().to_string_lossy().parse()
+            && fs::read_link(entry.path().join("cwd")).is_ok_and(|path| path.starts_with(folder))
+        {
+            signal(pid, Signal::SIGKILL);
+        }
+    }
+}
+
 pub(crate) fn is_running(pid: i32) -> bool {
     fs::read_to_string(format!("/proc/{pid}/stat")).is_ok_and(|stat| !stat.contains(") Z "))
 }

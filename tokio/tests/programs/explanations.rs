@@ -1,6 +1,9 @@
 //! Failures are explained by what programs have read, written and logged, and hangs by what their tasks wait for.
 
+use crate::running::Running;
 use crate::*;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Command, Stdio};
 use std::sync::Arc;
@@ -215,22 +218,17 @@ fn needs_many_restarts() {
 #[test]
 #[ignore = "needs several seconds"]
 fn the_failure_is_printed_at_once_and_ctrl_c_keeps_the_best_result() {
-    let mut child = Command::new(std::env::current_exe().unwrap())
-        .arg("needs_many_restarts")
-        .envs([("REDUCE", "1"), ("INTERREGNUM_REDUCTION", "100000000%")])
-        .stdout(Stdio::null())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command.arg("needs_many_restarts");
+    command.envs([("REDUCE", "1"), ("INTERREGNUM_REDUCTION", "100000000%")]);
+    let mut child = Running::start(command.stdout(Stdio::null()).stderr(Stdio::piped()));
     let mut errors = BufReader::new(child.stderr.take().unwrap());
     let mut text = String::new();
     while !text.contains("the smallest run has") {
         assert!(errors.read_line(&mut text).unwrap() > 0, "{text}");
     }
     assert!(text.lines().next().unwrap().contains("fails: `nothing is seen`"), "{text}");
-    assert!(
-        Command::new("kill").args(["-INT", &child.id().to_string()]).status().unwrap().success()
-    );
+    kill(Pid::from_raw(child.id().cast_signed()), Signal::SIGINT).unwrap();
     errors.read_to_string(&mut text).unwrap();
     assert!(!child.wait().unwrap().success());
     for part in ["Reduced from", "a smaller run may exist", "restarts", "reduced.json"] {

@@ -13,6 +13,8 @@ mod panics;
 mod random_sockets;
 mod refusals;
 mod repeatable;
+#[path = "../../../tests/process/running.rs"]
+mod running;
 mod sockets;
 mod step_limit;
 #[expect(dead_code, reason = "only the unit tests of this file run here")]
