@@ -33,6 +33,20 @@ jobs:
       # The tests of `regent` create cgroups and namespaces.
       - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/run
 
+  # The README's two commands, as an ordinary user who has only what the README names.
+  stranger:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+      - run: rustup toolchain install
+      # Docker's default filter of system calls forbids the fixed addresses that traced programs need.
+      - run: >-
+          docker run --rm --init --security-opt seccomp=unconfined
+          --volume "$PWD:/source:ro" --volume "$(rustc --print sysroot):/opt/rust:ro"
+          --volume /etc/ssl/certs/ca-certificates.crt:/etc/ssl/certs/ca-certificates.crt:ro
+          debian:12-slim /source/.ci/stranger
+
   # One seed, one run: on every kind of machine the same.
   fingerprints:
     strategy:
