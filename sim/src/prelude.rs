@@ -16,10 +16,11 @@ pub use crate::scenario::Mistake;
 pub use crate::system::{ChangeRequest, Membership};
 pub use crate::system::{ClientContext, ClosedLoop, Workload};
 pub use crate::system::{ClientSettings, ReplyMeaning, Requests, RetryingClients};
-pub use crate::system::{Moments, Storyteller, Wording};
 pub use crate::system::{
-    NoOptions, RandomSettings, Setup, SlowService, Slowness, SufficientSets, System, Tolerance,
+    FullRecovery, NoOptions, RandomSettings, Setup, SlowService, Slowness, SufficientSets, System,
+    Tolerance, TrueDelays,
 };
+pub use crate::system::{Moments, Storyteller, Wording};
 pub use interregnum_core::*;
 
 #[expect(deprecated, reason = "programs may still use the former names")]

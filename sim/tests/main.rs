@@ -1,6 +1,7 @@
 //! Tests with small systems of their own. They are one program, because each program takes seconds to link.
 
 mod defects;
+mod full_recovery;
 mod misbehaviour;
 mod old_syncs;
 mod processes;

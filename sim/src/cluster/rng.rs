@@ -64,6 +64,7 @@ impl RandomSource {
     pub(crate) const SPARED_CLIENTS: Self = Self::Chaos(u8::MAX - 5);
     pub(crate) const SLOW_PERIOD: Self = Self::Chaos(u8::MAX - 6);
     pub(crate) const COMPOSED: Self = Self::Chaos(u8::MAX - 7);
+    pub(crate) const QUIET_PERIOD: Self = Self::Chaos(u8::MAX - 8);
     pub(crate) const CONNECTIONS: Self = Self::Link(u32::MAX, u32::MAX);
 
     /// Returns the source of the times at which the listed fault with this index repeats.

@@ -90,7 +90,8 @@ impl<S: System> Run<'_, S> {
             self.cluster.release_delayed(DelaySelector::Slow, &mut self.timeline);
         }
         self.cluster.disks_late_until = now;
-        let allowance = super::allowance::<S>(self.timeline.view(&self.cluster));
+        let allowance =
+            self.timeline.observers.service.present_allowance(self.timeline.view(&self.cluster));
         self.cluster.calm_allowance = allowance;
         self.cluster.stop_all_watching();
         self.tell_programs_of_calm(nodes);

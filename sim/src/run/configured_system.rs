@@ -5,7 +5,9 @@ use crate::check::{PlantedBug, Property};
 use crate::cluster::NodeCommand;
 use crate::scenario::{ChaosKind, Fault, Mistake, Scenario};
 use crate::system::profile::Profile;
-use crate::system::{NodeKind, Setup, SlowService, Slowness, System, Tolerance, means_processes};
+use crate::system::{
+    FullRecovery, NodeKind, Setup, SlowService, Slowness, System, Tolerance, means_processes,
+};
 use interregnum_core::{NodeSet, Span, WallTime};
 
 /// A system with the setup of one scenario. Most methods are those of [`System`].
@@ -41,6 +43,7 @@ pub(crate) trait ConfiguredSystem {
     fn calm_bound(&self) -> Span;
     fn service(&self) -> Option<&'static Property>;
     fn slow_service(&self, slowness: &Slowness) -> Option<SlowService>;
+    fn recovers_fully(&self) -> Option<FullRecovery>;
     fn program_nodes(&self) -> NodeSet;
     fn commands(&self) -> Vec<NodeCommand>;
     fn may_spare_clients(&self) -> bool;
@@ -174,6 +177,10 @@ impl<S: System> ConfiguredSystem for WithSetup<'_, S> {
 
     fn slow_service(&self, slowness: &Slowness) -> Option<SlowService> {
         self.system.slow_service(self.setup, slowness)
+    }
+
+    fn recovers_fully(&self) -> Option<FullRecovery> {
+        self.system.recovers_fully(self.setup)
     }
 
     fn program_nodes(&self) -> NodeSet {

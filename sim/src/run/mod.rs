@@ -9,7 +9,7 @@
 //! | `trials`, `survey`, `lessons` | make the runs that prepare a run, and make a refused run again |
 //! | `operator` | changes the members |
 //! | `calm_phase` | ends the faults and heals enough nodes, so that liveness can be judged |
-//! | `observers`, `service`, `slow_faults`, `latency`, `highlights`, `chronicle`, `trace`, `activities` | observe the events |
+//! | `observers`, `service`, `latency`, `highlights`, `chronicle`, `trace`, `activities` | observe the events |
 //! | `conclude`, `leader_counts`, `outcome` | make the outcome |
 //! | `verdict` | judges the outcome |
 //! | `traced`, `stored_text` | hold the facts of a trace, and read facts from stored results |
@@ -38,7 +38,6 @@ pub(crate) mod plan;
 pub(crate) mod programs;
 pub(crate) mod rerun;
 mod service;
-mod slow_faults;
 pub(crate) mod staging;
 #[doc(hidden)]
 pub mod stored_text;
@@ -63,12 +62,12 @@ use crate::cluster::{
     ArrivedReply, Cluster, Connections, HostBug, PlantedHostBug, RealPrograms, Scheduler as _,
 };
 use crate::run::latency::{Answer, shortest_outage_in};
-use crate::run::monitor::{Cancelled, Monitor};
+use crate::run::monitor::{Cancelled, Monitor, NoMonitor};
 use crate::run::observers::Observers;
 use crate::run::outcome::{Observed, Outcome};
 use crate::run::panics::AttributedPanic;
 use crate::run::plan::Plan;
-use crate::run::service::{RequiredNodes, ServiceGuarantee, ServiceTracker};
+use crate::run::service::{FreshCluster, RequiredNodes, ServiceGuarantee, ServiceTracker};
 use crate::run::staging::StagedDeployment;
 use crate::run::survey::Survey;
 use crate::run::timeline::{OrderedLinks, ScheduledEvent, Timeline};
@@ -177,6 +176,7 @@ pub(crate) fn run<'r, S: System>(
 fn service_guarantee<'r, S: System>(
     system: &'r S,
     setup: &'r Setup<'r, S>,
+    plan: &Plan,
 ) -> ServiceGuarantee<'r, S::Process> {
     let shortest = shortest_outage_in(setup.scenario).max(system.answers_within(setup));
     let limit = setup.scenario.expect.unserved;
@@ -187,16 +187,20 @@ fn service_guarantee<'r, S: System>(
         under_slowness: Box::new(|faults| {
             system.slow_service(setup, &Slowness::of(setup.scenario, faults))
         }),
-        allowance: allowance::<S>,
+        allowance: Box::new(|view, delays| {
+            reported_allowance::<S>(view).min(system.longest_allowance(setup, delays))
+        }),
+        full_recovery: system.recovers_fully(setup),
+        network_loss: plan.network.loss,
         awaits_service: S::awaits_service,
         has_local_clients: system.membership().is_some_and(|it| it.has_local_clients()),
-        required_nodes: Box::new(|view, sets| RequiredNodes {
+        required_nodes: Box::new(|view, sets, unsteady| RequiredNodes {
             serving: match system.membership() {
                 Some(membership) if !sets.is_empty() => {
                     sets.iter().map(|set| membership.core_of(*set, view)).collect()
                 }
                 _ => {
-                    let mut sets = vec![system.serving(setup, view)];
+                    let mut sets = vec![system.serving_without(setup, unsteady, view)];
                     for kind in system.node_kinds() {
                         sets.push(kind.sufficient_sets());
                     }
@@ -210,7 +214,7 @@ fn service_guarantee<'r, S: System>(
 }
 
 /// Returns the highest [`System::calm_allowance`] of all processes.
-fn allowance<S: System>(view: View<'_, S::Process>) -> Span {
+fn reported_allowance<S: System>(view: View<'_, S::Process>) -> Span {
     let allowance_of = |id| Some(S::calm_allowance(view.machine(id)?, view.config(id)?));
     view.processes().filter_map(allowance_of).max().unwrap_or_default()
 }
@@ -270,7 +274,7 @@ impl<'r, S: System> Run<'r, S> {
         equip(&mut cluster, system, setup, seed);
         let mut observers =
             Observers::new(system.checks(setup), recorder.map(|to| Tracer::new(to, S::glance)));
-        observers.service = ServiceTracker::new(Some(service_guarantee(system, setup)));
+        observers.service = ServiceTracker::new(Some(service_guarantee(system, setup, &plan)));
         for (property, within) in observers.checks.iter().filter_map(|it| it.service_limit()) {
             observers.service.add_stated_limit(property, within);
         }
@@ -524,10 +528,48 @@ impl<'r, S: System> Run<'r, S> {
             ScheduledEvent::Calm => {
                 self.begin_calm_phase();
                 self.show_links();
+                self.compare_with_fresh_cluster();
             }
             ScheduledEvent::End => self.postpone(event),
             ScheduledEvent::Reseed => self.reseed(),
             ScheduledEvent::AwaitPrograms => self.await_programs(),
+        }
+    }
+
+    /// Fails the run if the cluster was much worse than a fresh one, long after its faults.
+    #[cold]
+    fn compare_with_fresh_cluster(&mut self) {
+        let now = self.timeline.time();
+        let observers = &mut self.timeline.observers;
+        let Setup { scenario, settings, load, mutant } = *self.setup;
+        // The processes of tokio and of real programs belong to their run, so no other run can be made in between.
+        let is_comparable = self.calm_since.is_some()
+            && observers.is_judging()
+            && scenario.node_settings.is_empty()
+            && self.system.operating_system().is_none();
+        if !is_comparable {
+            return;
+        }
+        let Some((measured, outages)) = observers.service.aftermath(now) else { return };
+        let Some(&ServiceGuarantee {
+            property: Some(property),
+            full_recovery: Some(recovery),
+            bound,
+            shortest_outage,
+            ..
+        }) = observers.service.guarantee()
+        else {
+            return;
+        };
+        let run_fresh = |scenario: &_, seed| {
+            let setup = Setup { scenario, settings, load, mutant };
+            run(self.system, &setup, Survey::EMPTY, seed, None, None, &NoMonitor).ok()
+        };
+        let network = &self.plan.network;
+        let fresh =
+            FreshCluster { scenario, network, recovery, bound, shortest_outage, run: &run_fresh };
+        if let Some(description) = fresh.compare(&measured, &outages) {
+            observers.fail(Failure::new(property, description), now);
         }
     }
 

@@ -258,7 +258,12 @@ impl<'r, M: Machine> Observers<'r, M> {
         }
     }
 
-    const fn is_judging(&self) -> bool {
+    pub(super) fn fail(&mut self, failure: Failure, now: TrueTime) {
+        self.report.fail(failure);
+        self.collect_report(now);
+    }
+
+    pub(super) const fn is_judging(&self) -> bool {
         self.failure.is_none() && self.claims_ended.is_none()
     }
 
@@ -326,8 +331,7 @@ impl<'r, M: Machine> Observers<'r, M> {
         }
         self.assertions.add(reached, now);
         if let Some(failure) = reached.failure(now) {
-            self.report.fail(failure);
-            self.collect_report(now);
+            self.fail(failure, now);
         }
     }
 
@@ -521,7 +525,7 @@ impl<'r, M: Machine> Observers<'r, M> {
             seen.curves.extend(check.curves());
         }
         seen.tallies.extend(self.assertions.tallies());
-        seen.remarks.extend(self.service.slow_faults.doubt());
+        seen.remarks.extend(self.service.doubt());
         // The checks of a stack judge the lowest layer last, but its lanes are shown first.
         for check in self.checks.iter().rev() {
             seen.lanes.extend(check.lanes());

@@ -10,6 +10,7 @@
 mod call_timeout;
 mod concat_names;
 mod disks_as_processes;
+mod full_recovery;
 mod membership;
 mod node_kind;
 pub(crate) mod profile;
@@ -29,6 +30,7 @@ use crate::cluster::{
 use crate::scenario::{ChaosKind, Mistake, Scenario};
 pub use concat_names::concat_names;
 pub use disks_as_processes::DisksAsProcesses;
+pub use full_recovery::{FullRecovery, TrueDelays};
 use interregnum_core::{
     DiskPlace, Explorable, Fingerprint, Machine, NodeId, NodeSet, ProcessId, Span, WallTime,
 };
@@ -69,12 +71,13 @@ pub struct EndOfClaims {
 ///   [`checks`](Self::checks), [`tolerance`](Self::tolerance), [`core`](Self::core), [`calm_bound`](Self::calm_bound).
 /// - **Clients and links:** [`needs_clients`](Self::needs_clients), [`is_answer`](Self::is_answer),
 ///   [`answers_within`](Self::answers_within), [`service`](Self::service), [`awaits_service`](Self::awaits_service),
-///   [`slow_service`](Self::slow_service), [`is_work`](Self::is_work),
+///   [`slow_service`](Self::slow_service), [`recovers_fully`](Self::recovers_fully), [`is_work`](Self::is_work),
 ///   [`has_ordered_links`](Self::has_ordered_links), [`connection_news`](Self::connection_news),
 ///   [`has_local_calls`](Self::has_local_calls), [`operating_system`](Self::operating_system).
 /// - **The calm phase:** [`core_disks`](Self::core_disks), [`serving`](Self::serving),
 ///   [`always_healed`](Self::always_healed), [`node_kinds`](Self::node_kinds), [`readiness`](Self::readiness),
-///   [`calm_allowance`](Self::calm_allowance).
+///   [`serving_without`](Self::serving_without), [`calm_allowance`](Self::calm_allowance),
+///   [`longest_allowance`](Self::longest_allowance).
 /// - **Changes of members:** [`membership`](Self::membership).
 /// - **Roles and processes as targets:** [`parts`](Self::parts), [`target_words`](Self::target_words),
 ///   [`process_words`](Self::process_words), [`resolve`](Self::resolve),
@@ -186,6 +189,12 @@ pub trait System: Send + Sync + 'static {
         None
     }
 
+    /// Returns the promise to keep the stricter rules of [`FullRecovery`] for the property of [`Self::service`]. Some seeds of a
+    /// swarm then aim faults at a period of slowness, and some end with a quiet period and one further failover.
+    fn recovers_fully(&self, setup: &Setup<'_, Self>) -> Option<FullRecovery> {
+        None
+    }
+
     /// Returns true if this timer stands for a computation, which takes longer on a `slow` node.
     fn is_work(timer: &<Self::Process as Machine>::Timer) -> bool {
         false
@@ -262,6 +271,12 @@ pub trait System: Send + Sync + 'static {
         Span::ZERO
     }
 
+    /// Returns the most that [`Self::calm_allowance`] may add to a limit after these delays. So a bug that inflates a timeout
+    /// cannot excuse itself. The default is zero for a system that recovers fully, and no limit for any other system.
+    fn longest_allowance(&self, setup: &Setup<'_, Self>, delays: &TrueDelays) -> Span {
+        if self.recovers_fully(setup).is_some() { Span::ZERO } else { Span::MAX }
+    }
+
     /// Returns the kinds of nodes, if there are several. They then replace `core`, and episodes split each kind in halves.
     fn node_kinds(&self) -> Vec<NodeKind> {
         Vec::new()
@@ -292,6 +307,17 @@ pub trait System: Send + Sync + 'static {
     /// the calm phase heals more nodes than the system needs.
     fn serving(&self, setup: &Setup<'_, Self>, view: View<'_, Self::Process>) -> SufficientSets {
         self.core(setup, view)
+    }
+
+    /// Returns the sets of [`Self::serving`] if the `unsteady` nodes keep failing. The caller leaves those nodes out itself.
+    /// Override this if `serving` returns only one of the possible sets, or if an unsteady node can block the others.
+    fn serving_without(
+        &self,
+        setup: &Setup<'_, Self>,
+        unsteady: NodeSet,
+        view: View<'_, Self::Process>,
+    ) -> SufficientSets {
+        self.serving(setup, view)
     }
 
     /// Returns the nodes that the calm phase always heals, in addition to the set from `core`. These are nodes that

@@ -137,7 +137,7 @@ impl<S: System> Run<'_, S> {
         let began = Event::FaultBegan { index: planned.id, kind, nodes: affected.nodes };
         self.timeline.observers.fault_name =
             planned.change().is_none().then(|| planned.fault.label());
-        self.timeline.observers.service.slow_faults.on_begin(planned);
+        self.timeline.observers.service.add_fault(planned, kind, affected, now);
         self.timeline.see(&self.cluster, &began);
         if let Some(ends_at) = ends_at {
             self.timeline.schedule(ends_at, ScheduledEvent::FaultEnds(fault_index));

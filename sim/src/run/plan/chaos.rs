@@ -7,9 +7,10 @@
 use super::cluster_info::ClusterInfo;
 use super::episodes::composed::Composer;
 use super::fault_generator::FaultGenerator;
-use super::kind_options::{is_left_to_episodes, is_untolerated};
+use super::kind_options::{is_left_to_episodes, is_untolerated, rounded_to_millis};
+use super::quiet_period::QuietPeriod;
 use super::slow_period::SlowPeriod;
-use super::stable_period::StablePeriod;
+use super::stable_period::{StablePeriod, share_of_runs};
 use super::stopped_nodes::tolerated_stops;
 use super::{FaultList, THIRD_PPM, commands, episodes, hung_disks, spared_clients};
 use crate::cluster::rng::{RandomSource, SeededRng};
@@ -116,8 +117,13 @@ pub(super) fn random_faults(
     }
     generated.faults.sort_by_key(|fault| fault.at);
     generated.add_stable_period(chaos, cluster, seed);
-    if generated.stable_period_length.is_none() && cluster.may_have_slow_period {
-        generated.add_slow_period(system, cluster, seed);
+    if generated.stable_period_length.is_none() {
+        if cluster.may_have_slow_period {
+            generated.add_slow_period(system, cluster, seed);
+        }
+        if generated.changes.is_empty() && generated.untolerated_kinds.is_empty() {
+            generated.add_quiet_period(system, cluster, seed);
+        }
     }
     generated.limit_stopped_nodes(chaos, cluster);
     generated.list_named_kinds(cluster);
@@ -357,6 +363,35 @@ impl RandomFaults {
         self.options
             .push(("constant slowness".to_owned(), format!("{period}: {}", slow.description)));
         self.stable_period_length = Some(slow.length);
+    }
+
+    /// In some runs, appends a quiet period. Slowness makes timeouts grow, so a third of the runs with a slow period get one.
+    fn add_quiet_period(
+        &mut self,
+        system: &dyn ConfiguredSystem,
+        cluster: &ClusterInfo<'_>,
+        seed: u64,
+    ) {
+        let Some(recovery) = system.recovers_fully() else { return };
+        let mut rng = SeededRng::new(seed, RandomSource::QUIET_PERIOD);
+        let Some(quiet) = QuietPeriod::random(&recovery, system.calm_bound(), cluster, &mut rng)
+        else {
+            return;
+        };
+        let share = match self.stable_period_length {
+            Some(_) => Ratio::ppm(THIRD_PPM),
+            None => Ratio::ppm(share_of_runs(cluster.chaos_length, quiet.length).as_ppm() / 8),
+        };
+        if cluster.stable_period_length.is_none() || !rng.chance(share) {
+            return;
+        }
+        let slow_length = self.stable_period_length.unwrap_or(Span::ZERO);
+        let begins_at = cluster.chaos_length + slow_length;
+        self.stable_period_length = Some(slow_length + quiet.length);
+        quiet.add_to(&mut self.faults, begins_at);
+        let description =
+            format!("from {}, and then one further failover", rounded_to_millis(begins_at));
+        self.options.push(("no faults".to_owned(), description));
     }
 
     /// Removes faults that would stop more nodes at once than the system tolerates. If the scenario allows such faults,

@@ -15,7 +15,8 @@
 //! | `stopped_nodes`, `damage_budget` | limit faults and damage to those that the system claims to survive |
 //! | `spared_clients` | keeps the faults of most seeds from stopping client programs |
 //! | `stable_period` | inserts a period without changes, in which liveness can be judged |
-//! | `slow_period` | the constant slowness of some of these periods |
+//! | `slow_period` | the constant slowness of some of these periods, and the faults that aim at it |
+//! | `quiet_period` | the time after which a cluster is compared with a fresh one |
 //!
 //! Random faults have the same form as faults in a scenario file, so [`Plan::explicit`] can write the plan as a
 //! scenario that gives the same run.
@@ -32,6 +33,7 @@ mod episodes;
 mod fault_generator;
 mod hung_disks;
 mod kind_options;
+mod quiet_period;
 mod repetitions;
 mod slow_period;
 mod spared_clients;

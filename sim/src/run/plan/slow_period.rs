@@ -1,15 +1,18 @@
 //! Generates a stable period with constant slowness, for a system that promises service under it.
 //!
-//! Independent faults are too short for that: a system that never serves while it is slow would pass.
+//! Independent faults are too short for that: a system that never serves while it is slow would pass. If the system
+//! recovers fully, further faults aim at the slowness, because timeouts that have grown must still find a failed node.
 
 use super::cluster_info::ClusterInfo;
 use super::kind_options::rounded_to_millis;
 use super::{FaultList, random_nodes};
 use crate::cluster::rng::SeededRng;
 use crate::run::configured_system::ConfiguredSystem;
+use crate::run::service::probed_node;
 use crate::scenario::{
     ChaosKind, Delay, Duration, Fault, Ratio, SlowDisk, SlowMessages, SlowNodes, Target,
 };
+use crate::system::FullRecovery;
 use interregnum_core::{NodeSet, Span};
 
 const HALF: Ratio = Ratio::ppm(500_000);
@@ -72,9 +75,71 @@ impl SlowPeriod {
         for fault in &mut faults {
             fault.lasts = Some(Duration(length));
         }
+        let has_restart = restart.is_some();
         faults.extend(restart);
-        Some(Self { faults, length, description })
+        let mut period = Self { faults, length, description };
+        if !has_restart && let Some(recovery) = system.recovers_fully() {
+            period.aim_fault(&recovery, strengths, cluster, rng);
+        }
+        Some(period)
     }
+
+    /// In four of five periods, stops or hangs a node that matters, lets any node flap, or narrows the slowness to one node. That
+    /// begins in the first quarter of the period, so the rest usually outlasts the limit.
+    fn aim_fault(
+        &mut self,
+        recovery: &FullRecovery,
+        strengths: Strengths,
+        cluster: &ClusterInfo<'_>,
+        rng: &mut SeededRng,
+    ) {
+        let at = rng.log_uniform(self.length.mul_div_ceil(1, 40), self.length.mul_div_ceil(1, 4));
+        let rest = self.length - at;
+        let victim = probed_node(recovery, rng.word());
+        match rng.word() % 5 {
+            0 if cluster.allows(ChaosKind::Crash) => {
+                self.faults.push(Box::new(Fault::crash(victim).at(at).lasting(rest)));
+                self.description += ", and a crash";
+            }
+            1 if cluster.allows(ChaosKind::Pause) => {
+                let victim = match (rng.choose(cluster.parts), random_node(cluster, rng)) {
+                    (Some(part), node) => Target::Node { node, part: Some((*part).to_owned()) },
+                    (None, _) => victim,
+                };
+                self.faults.push(Box::new(Fault::pause(victim).at(at).lasting(rest)));
+                self.description += ", and a process that hangs";
+            }
+            2 if cluster.allows(ChaosKind::Crash) && cluster.allows(ChaosKind::Partition) => {
+                let node = Target::Node { node: random_node(cluster, rng), part: None };
+                let flap = if rng.chance(HALF) { Fault::crash(node) } else { Fault::isolate(node) };
+                let count = 8 + rng.word() % 40;
+                let interval = rest.mul_div_floor(1, count);
+                let downtime =
+                    rng.log_uniform(interval.mul_div_ceil(1, 50), interval.mul_div_ceil(1, 2));
+                for number in 0..count {
+                    self.faults.push(Box::new(
+                        flap.clone().at(at + interval.times(number)).lasting(downtime),
+                    ));
+                }
+                self.description += ", and a node that flaps";
+            }
+            3 => {
+                for fault in &mut self.faults {
+                    fault.lasts = Some(Duration(at));
+                }
+                // Each fault chooses its own victim, so only one kind of slowness stays.
+                if let Some(fault) = strengths.faults(&victim).into_iter().next() {
+                    self.faults.push(Box::new(fault.at(at).lasting(rest)));
+                }
+                self.description += ", later only on one node";
+            }
+            _ => {}
+        }
+    }
+}
+
+fn random_node(cluster: &ClusterInfo<'_>, rng: &mut SeededRng) -> u8 {
+    u8::try_from(rng.word() % u64::from(cluster.member_count.max(1))).unwrap_or(0)
 }
 
 /// Returns all nodes in two of three cases, and otherwise some of them.

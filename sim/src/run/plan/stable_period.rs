@@ -89,7 +89,7 @@ impl StablePeriod {
 /// Returns the share of the runs that have a period of this length: a quarter, or fewer if the periods would then take
 /// more than a third of all virtual time. A period can be ten times as long as the rest of its run, and most bugs show
 /// only while faults change.
-fn share_of_runs(chaos_length: Span, length: Span) -> Ratio {
+pub(super) fn share_of_runs(chaos_length: Span, length: Span) -> Ratio {
     const QUARTER_PPM: u32 = 250_000;
     let ppm = u128::from(chaos_length.as_nanos()) * 500_000 / u128::from(length.as_nanos().max(1));
     Ratio::ppm(u32::try_from(ppm).map_or(QUARTER_PPM, |ppm| ppm.min(QUARTER_PPM)))

@@ -293,12 +293,14 @@ impl<'r, M: Machine> Timeline<'r, M> {
         // On a link without an order, a late message holds up no other message.
         let may_block_link =
             self.ordered_links.is_some() || !matches!(payload, Payload::Message(_));
-        if may_block_link
-            && let SendOutcome::Arrives { after: usual, .. } = without_faults
+        if let SendOutcome::Arrives { after: usual, .. } = without_faults
             && let SendOutcome::Arrives { after, .. } = outcome
             && after > usual
         {
-            self.observers.service.on_delay(self.now.after(after - usual));
+            self.observers.service.add_true_delay(after - usual);
+            if may_block_link {
+                self.observers.service.on_delay(self.now.after(after - usual));
+            }
         }
         outcome
     }
@@ -443,7 +445,7 @@ impl<M: Machine> Scheduler<M> for Timeline<'_, M> {
         }
         std::hint::cold_path();
         let outcome = if is_lost {
-            self.observers.service.begin_stable_period(self.now);
+            self.observers.service.on_random_loss(self.now);
             SendOutcome::Lost(DropCause::Loss)
         } else {
             let duplicate_after = is_duplicated.then(|| {

@@ -12,6 +12,18 @@
 //!
 //! Constant slowness is judged, too, if the system promises service under it. The limit then follows from the slowness.
 //!
+//! A system that [recovers fully](FullRecovery) gets fewer excuses. Only a *healthy core* must be stable: enough nodes that run
+//! and reach each other. Each node and each cut outside of it may begin a new period twice, when it fails and when it returns.
+//! Duplicates are no change, and a small loss of messages only lengthens the limit. Slowness, and each delay of a call or a
+//! sync, still count as changes of the whole cluster.
+//!
+//! | module | content |
+//! | --- | --- |
+//! | `disturbances` | the present faults, the places that have changed, and the longest true delays |
+//! | `healthy_core` | the search for enough nodes outside these places |
+//! | `slow_faults` | the promise under the present slowness |
+//! | `aftermath`, `fresh_cluster` | the service long after the faults, and its comparison with that of a fresh cluster |
+//!
 //! A test states only the time of a recovery, and computes no bound. So such a **stated limit** leaves out the first start,
 //! nodes that are not ready, and faults of clocks. It does not apply without any fault either, because healing then changes
 //! nothing, and a refusal may be the right answer. Each such limit has a stopwatch of its own, which these cases reset.
@@ -40,35 +52,41 @@
 //! 11 s to 17 s. Its longest part with enough nodes took 3 s, from 11 s to 14 s, and `expect.unserved` limits this
 //! part. After the last change, the system needed 1 s, and the property compares this with the time of a recovery.
 
-use crate::check::{Failure, Property, PropertyCounts, Report, SufficientSets, View};
+mod aftermath;
+mod disturbances;
+mod fresh_cluster;
+mod healthy_core;
+mod slow_faults;
+
+pub(crate) use fresh_cluster::{FreshCluster, probed_node};
+pub(crate) use healthy_core::RequiredNodes;
+
+use crate::check::{Failure, Property, PropertyCounts, Remark, Report, View};
 use crate::cluster::Cluster;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Client, CrashCause, Event};
+use crate::run::faults::targets::ResolvedTarget;
 use crate::run::latency::{Latency, Outage};
-use crate::run::slow_faults::{ServiceUnder, SlowFaults};
-use crate::scenario::{ChaosKind, Members, NamedKind};
-use crate::system::SlowService;
-use interregnum_core::{Machine, NodeId, NodeSet, ProcessId, Span};
+use crate::run::plan::PlannedFault;
+use crate::scenario::{ChaosKind, Members, Ratio};
+use crate::system::{FullRecovery, SlowService, TrueDelays};
+use aftermath::{Aftermath, Measurement};
+use disturbances::{Disturbances, Place, Unsteady};
+use healthy_core::healthy_core;
+use interregnum_core::{Machine, NodePart, NodeSet, ProcessId, Span};
 use litemap::LiteMap;
-use std::collections::BTreeSet;
+use slow_faults::{ServiceUnder, SlowFaults};
 
 /// The highest number of outages in a report.
 const MAX_OUTAGES: usize = 4_096;
 
 /// A function that returns the nodes and disks that the system needs to serve at this moment. It gets
-/// [`ServiceTracker::member_sets`].
-type RequiredNodesOf<'r, M> = Box<dyn Fn(View<'_, M>, &[NodeSet]) -> RequiredNodes + Send + 'r>;
+/// [`ServiceTracker::member_sets`], and the nodes that must not be needed.
+type RequiredNodesOf<'r, M> =
+    Box<dyn Fn(View<'_, M>, &[NodeSet], NodeSet) -> RequiredNodes + Send + 'r>;
 
-/// The nodes and disks that a system needs to serve.
-pub(crate) struct RequiredNodes {
-    /// The nodes that can serve together, and how many of them are needed. During a change, both the old and the new
-    /// members are needed: the old ones may have stopped for good, and the new ones may lack their state.
-    pub(crate) serving: Vec<SufficientSets>,
-    /// The shared disks that each of these nodes must reach.
-    pub(crate) disks: Option<SufficientSets>,
-    /// The nodes without which the others cannot serve.
-    pub(crate) indispensable: NodeSet,
-}
+/// A function that returns the time that the system may lose because its timeouts have grown.
+type AllowanceOf<'r, M> = Box<dyn Fn(View<'_, M>, &TrueDelays) -> Span + Send + 'r>;
 
 /// The service level that a system guarantees to its clients.
 pub(crate) struct ServiceGuarantee<'r, M: Machine> {
@@ -79,8 +97,10 @@ pub(crate) struct ServiceGuarantee<'r, M: Machine> {
     /// The length of the shortest outage that is reported.
     pub(crate) shortest_outage: Span,
     pub(crate) under_slowness: ServiceUnder<'r>,
-    /// Returns the time that the system may lose because its timeouts have grown.
-    pub(crate) allowance: fn(View<'_, M>) -> Span,
+    pub(crate) allowance: AllowanceOf<'r, M>,
+    pub(crate) full_recovery: Option<FullRecovery>,
+    /// The share of messages that the network loses without any fault.
+    pub(crate) network_loss: Ratio,
     /// Returns false for a call that begins no wait.
     pub(crate) awaits_service: fn(&M::Call, View<'_, M>) -> bool,
     pub(crate) has_local_clients: bool,
@@ -124,19 +144,20 @@ pub(crate) struct ServiceTracker<'r, M: Machine> {
     pub(crate) counts: Option<PropertyCounts>,
     stated_limits: Vec<StatedLimit>,
     last_call_at: TrueTime,
-    /// The id of each current fault, with true if it hits clocks.
-    faults: LiteMap<u32, bool>,
-    /// The ids of current faults whose effect is not constant, such as message loss.
-    unstable_faults: BTreeSet<u32>,
-    pub(crate) slow_faults: SlowFaults,
+    disturbances: Disturbances,
+    slow_faults: SlowFaults,
+    /// `None` unless the system recovers fully.
+    aftermath: Option<Aftermath>,
     /// The end of the last delay under slowness. After the next change, the stable period begins no earlier.
     late_until: TrueTime,
     /// The allowance of the system at the first call after the last change of faults or nodes.
     allowance: Option<Span>,
     /// The processes that a fault or an error has stopped. Only their next start is a change.
     stopped: Vec<ProcessId>,
-    /// The time of the last change, which is the start of the stable period. The end of a delay may lie in the future.
+    /// The time of the last change anywhere. The end of a delay may lie in the future.
     last_changed_at: TrueTime,
+    /// The start of the stable period: the time of the last change that may cost the system a recovery.
+    stable_since: TrueTime,
     /// True if enough nodes can serve since `quorum_changed_at`. `None` if this was not yet computed.
     has_quorum: Option<bool>,
     /// The last time at which processes or links may have changed, also by the system itself.
@@ -166,19 +187,25 @@ pub(crate) struct ServiceTracker<'r, M: Machine> {
 impl<'r, M: Machine> ServiceTracker<'r, M> {
     pub(crate) fn new(guarantee: Option<ServiceGuarantee<'r, M>>) -> Self {
         let property = guarantee.as_ref().and_then(|guarantee| guarantee.property);
+        let full_recovery = guarantee.as_ref().and_then(|guarantee| guarantee.full_recovery);
+        let network_loss = guarantee.as_ref().map(|guarantee| guarantee.network_loss);
         Self {
             guarantee,
             member_sets: Vec::new(),
             counts: property.map(PropertyCounts::new),
             stated_limits: Vec::new(),
             last_call_at: TrueTime::ZERO,
-            faults: LiteMap::new_vec(),
-            unstable_faults: BTreeSet::new(),
+            disturbances: Disturbances::new(
+                full_recovery.is_some(),
+                network_loss.unwrap_or_default(),
+            ),
+            aftermath: full_recovery.map(|recovery| Aftermath::new(recovery.within)),
             slow_faults: SlowFaults::default(),
             late_until: TrueTime::ZERO,
             allowance: None,
             stopped: Vec::new(),
             last_changed_at: TrueTime::ZERO,
+            stable_since: TrueTime::ZERO,
             has_quorum: None,
             quorum_changed_at: TrueTime::ZERO,
             is_stable_period_counted: false,
@@ -220,8 +247,10 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
             return;
         }
         let idle_time = now.since(std::mem::replace(&mut self.last_call_at, now));
-        let has_clock_fault = self.faults.values().any(|hits_clocks| *hits_clocks);
-        if self.faults.is_empty() || has_clock_fault || cluster.has_recovering_node(now) {
+        if !self.disturbances.has_faults()
+            || self.disturbances.has_clock_fault()
+            || cluster.has_recovering_node(now)
+        {
             return self.end_stated_waits();
         }
         let mut overdue = None;
@@ -246,53 +275,112 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
         }
     }
 
+    /// Records the nodes and links that a fault hits, just before the event of its beginning. `kind` is the name in that event.
+    pub(in crate::run) fn add_fault(
+        &mut self,
+        planned: &PlannedFault,
+        kind: &str,
+        affected: &ResolvedTarget,
+        now: TrueTime,
+    ) {
+        self.slow_faults.on_begin(planned);
+        self.disturbances.add_fault((planned.id, kind), &planned.fault, affected, now);
+    }
+
     /// Handles an event that may change nodes, links, clocks or disks.
     pub(crate) fn on_change(&mut self, now: TrueTime, event: &Event<'_, M>) {
-        if let Event::FaultBegan { index: id, kind, .. } = *event {
-            let clock_kinds = [ChaosKind::ClockRate.field(), ChaosKind::ClockStep.field()];
-            self.faults.insert(id, clock_kinds.contains(&kind));
-            self.end_stated_waits();
-        }
-        match event {
-            Event::FaultBegan { index: id, .. } if self.slow_faults.contains(*id) => {}
-            Event::FaultBegan { index: id, kind: Members::CHANGE, .. } => {
-                self.unstable_faults.insert(*id);
-            }
-            Event::FaultBegan { index: id, kind, .. } if NamedKind::of_name(kind).is_some() => {
-                self.unstable_faults.insert(*id);
-            }
+        let places = match *event {
+            Event::Probe { .. } => return,
             Event::FaultBegan { index: id, kind, .. } => {
-                match ChaosKind::ALL.iter().find(|known| known.field() == *kind) {
-                    Some(kind) if !kind.allows_service() => {
-                        self.unstable_faults.insert(*id);
-                    }
-                    // A fault during the start can prevent the first answer, so the wait from now on is an outage.
-                    Some(kind) if kind.disconnects_nodes() && self.is_starting => {
-                        self.end_start_up(now)
-                    }
-                    _ => {}
+                self.end_stated_waits();
+                // A fault during the start can prevent the first answer, so the wait from now on is an outage.
+                let kind = ChaosKind::ALL.iter().find(|known| known.field() == kind);
+                if self.is_starting
+                    && kind.is_some_and(|kind| kind.allows_service() && kind.disconnects_nodes())
+                {
+                    self.end_start_up(now);
                 }
+                self.disturbances.places_of_fault(id)
             }
             Event::FaultEnded { index: id, .. } => {
-                self.faults.remove(id);
+                let places = self.disturbances.places_of_fault(id);
+                self.disturbances.remove_fault(id, now);
                 self.end_stated_waits();
-                self.unstable_faults.remove(id);
-                self.slow_faults.on_end(Some(*id));
+                self.slow_faults.on_end(Some(id));
+                places
             }
             Event::Calm { .. } => {
                 self.is_starting = false;
                 self.slow_faults.on_end(None);
                 self.stop_judging(now);
+                vec![Place::Everywhere]
             }
-            Event::Probe { .. } => return,
-            _ => {}
-        }
-        self.has_quorum = None;
+            _ => {
+                vec![event.process().map_or(Place::Everywhere, |process| Place::Node(process.node))]
+            }
+        };
+        // Without enough nodes there was no core, so any core that exists now is a new one.
+        let mut may_cost_recovery = self.has_quorum.take() == Some(false);
         self.quorum_changed_at = now;
-        if !self.is_by_system(event) {
+        if self.is_by_system(event) {
+            return;
+        }
+        self.follow_aftermath(now, event);
+        self.last_changed_at = self.last_changed_at.max(now).max(self.late_until);
+        for place in places {
+            may_cost_recovery |= self.disturbances.add_change(place, now);
+        }
+        if may_cost_recovery {
             self.allowance = None;
             self.begin_stable_period(now);
         }
+    }
+
+    fn follow_aftermath(&mut self, now: TrueTime, event: &Event<'_, M>) {
+        let Some(aftermath) = &mut self.aftermath else { return };
+        let mut stops_one_node = false;
+        match *event {
+            Event::FaultBegan { kind, nodes, .. } => {
+                aftermath.on_fault(now);
+                let stops =
+                    [ChaosKind::Crash.field(), ChaosKind::PowerLoss.field()].contains(&kind);
+                stops_one_node = stops && nodes.len() == 1;
+                if kind == Members::CHANGE {
+                    aftermath.on_lasting_damage();
+                }
+            }
+            Event::Damaged { .. } | Event::Replaced { .. } | Event::Misread { .. } => {
+                aftermath.on_lasting_damage()
+            }
+            _ => {}
+        }
+        let do_all_run = self.stopped.iter().all(|process| process.part != NodePart::MAIN);
+        aftermath.on_change(now, do_all_run && !self.disturbances.has_faults(), stops_one_node);
+    }
+
+    /// Returns the latest service that was measured long after the faults, and all outages until now.
+    pub(crate) fn aftermath(&self, now: TrueTime) -> Option<(Measurement, Vec<Outage>)> {
+        let measurement = self.aftermath.as_ref()?.measurement.clone()?;
+        let mut outages = self.outages.clone();
+        if let Some(since) = self.waiting_since {
+            outages.push(Outage { at_ns: since.0, lasted_ns: now.since(since).as_nanos() });
+        }
+        Some((measurement, outages))
+    }
+
+    pub(crate) const fn guarantee(&self) -> Option<&ServiceGuarantee<'r, M>> {
+        self.guarantee.as_ref()
+    }
+
+    /// Returns the reason why a run under slowness is no pass, if there is one.
+    pub(crate) fn doubt(&self) -> Option<Remark> {
+        self.slow_faults.doubt()
+    }
+
+    /// Returns the time that the system may lose from now on, because its timeouts have grown.
+    pub(crate) fn present_allowance(&self, view: View<'_, M>) -> Span {
+        let delays = self.disturbances.true_delays(view.now());
+        self.guarantee.as_ref().map_or(Span::ZERO, |guarantee| (guarantee.allowance)(view, &delays))
     }
 
     /// Returns true if the system itself stops or starts a process, as a supervisor does. Otherwise a system that
@@ -316,18 +404,36 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
     /// Begins a new stable period, because something has changed. The system gets the whole time for a recovery again,
     /// even for calls that were already waiting.
     #[inline]
-    pub(crate) fn begin_stable_period(&mut self, at: TrueTime) {
+    fn begin_stable_period(&mut self, at: TrueTime) {
         self.last_changed_at = self.last_changed_at.max(at).max(self.late_until);
+        self.stable_since = self.last_changed_at;
         self.is_stable_period_counted = false;
         if self.waiting_unchanged_since.is_some() {
-            self.waiting_unchanged_since = Some(self.last_changed_at);
+            self.waiting_unchanged_since = Some(self.stable_since);
         }
+    }
+
+    /// Handles a message, call or disk request that the network loses without any fault.
+    pub(crate) fn on_random_loss(&mut self, now: TrueTime) {
+        if self.disturbances.is_network_loss_small() {
+            self.last_changed_at = self.last_changed_at.max(now).max(self.late_until);
+        } else {
+            self.begin_stable_period(now);
+        }
+    }
+
+    /// Records the time by which a fault delays one message or disk operation.
+    pub(crate) fn add_true_delay(&mut self, delay: Span) {
+        self.disturbances.add_delay(delay);
     }
 
     /// Handles a delay that holds up a disk, a link or a client until this time. The limit under slowness allows for it, but the
     /// normal limit does not.
     pub(crate) fn on_delay(&mut self, until: TrueTime) {
         self.late_until = self.late_until.max(until);
+        if let Some(aftermath) = &mut self.aftermath {
+            aftermath.on_delay(until);
+        }
         if self.slow_faults.is_empty() {
             self.begin_stable_period(until);
         }
@@ -387,6 +493,10 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
                 self.is_starting = false;
                 self.record_stable_period(view);
                 self.slow_faults.on_service();
+                self.disturbances.forget_changes();
+                if let Some(aftermath) = &mut self.aftermath {
+                    aftermath.on_service(now);
+                }
                 self.end_stated_waits();
                 self.waiting_unchanged_since = None;
                 self.waiting_with_quorum_since = None;
@@ -456,14 +566,20 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
 
     /// Returns true if enough nodes can serve since the last change.
     fn can_serve_now(&mut self, view: View<'_, M>) -> bool {
-        let Some(guarantee) = &self.guarantee else { return false };
-        let required = || (guarantee.required_nodes)(view, &self.member_sets);
-        *self.has_quorum.get_or_insert_with(|| can_serve(&required(), view))
+        if self.has_quorum.is_none() {
+            let has_quorum = self.core_without(&Unsteady::default(), view).is_some();
+            self.has_quorum = Some(has_quorum);
+            if !has_quorum && let Some(aftermath) = &mut self.aftermath {
+                aftermath.on_too_few_nodes();
+            }
+        }
+        self.has_quorum == Some(true)
     }
 
-    /// Returns true if enough nodes can serve, and no fault has a varying effect.
-    fn has_constant_faults(&mut self, view: View<'_, M>) -> bool {
-        self.is_judging && self.unstable_faults.is_empty() && self.can_serve_now(view)
+    fn core_without(&self, unsteady: &Unsteady, view: View<'_, M>) -> Option<NodeSet> {
+        let required =
+            (self.guarantee.as_ref()?.required_nodes)(view, &self.member_sets, unsteady.nodes);
+        healthy_core(&required, unsteady, view)
     }
 
     /// Returns true if the faults are constant, none is slowness, and nothing has changed for `quiet_time`. By default, that is
@@ -473,7 +589,9 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
         let quiet_time = quiet_time.or(has_property.then(|| self.bound()));
         self.slow_faults.is_empty()
             && quiet_time.is_some_and(|time| view.now() > self.last_changed_at.after(time))
-            && self.has_constant_faults(view)
+            && self.is_judging
+            && self.disturbances.are_constant()
+            && self.can_serve_now(view)
     }
 
     /// Returns the service that the system promises under the present slowness, or under none.
@@ -486,22 +604,37 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
         self.slow_faults.promise(&guarantee.under_slowness)
     }
 
-    /// Returns the counts of the promised property if a client that waits since `since` must have been served.
+    /// Returns the unsteady places if the stable period has lasted for `limit` and `allowance` since `since`, and enough nodes can serve now.
     #[inline]
-    fn due_property(&mut self, view: View<'_, M>, since: TrueTime) -> Option<&mut PropertyCounts> {
-        let promise = self.promise()?;
-        let is_due = view.now() > since.max(self.last_changed_at).after(promise.within)
-            && promise.obstacle.is_none()
-            && self.has_constant_faults(view);
-        is_due.then(|| self.counts.get_or_insert_with(|| PropertyCounts::new(promise.property)))
+    fn unsteady_when_due(
+        &mut self,
+        view: View<'_, M>,
+        since: TrueTime,
+        limit: Span,
+        allowance: Span,
+    ) -> Option<Unsteady> {
+        let now = view.now();
+        if !self.is_judging || now <= since.after(allowance).max(self.stable_since).after(limit) {
+            return None;
+        }
+        let unsteady = self
+            .disturbances
+            .unsteady_after(TrueTime::ZERO.after(now.since(TrueTime::ZERO) - limit - allowance))?;
+        self.can_serve_now(view).then_some(unsteady)
     }
 
     /// Records the present stable period as a check of the property if the system had to serve in it.
     fn record_stable_period(&mut self, view: View<'_, M>) {
         if !self.is_stable_period_counted
-            && let Some(counts) = self.due_property(view, TrueTime::ZERO)
+            && let Some(promise) = self.promise().filter(|promise| promise.obstacle.is_none())
+            && let limit = self.disturbances.limit_under_loss(promise.within)
+            && let Some(unsteady) = self.unsteady_when_due(view, TrueTime::ZERO, limit, Span::ZERO)
         {
-            counts.exercised(view.now());
+            if unsteady.is_empty() || self.core_without(&unsteady, view).is_some() {
+                self.counts
+                    .get_or_insert_with(|| PropertyCounts::new(promise.property))
+                    .exercised(view.now());
+            }
             self.is_stable_period_counted = true;
         }
     }
@@ -509,32 +642,38 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
     /// Fails the run if a client that waits since `since` must have been served.
     fn judge_wait(&mut self, view: View<'_, M>, since: TrueTime, report: &mut Report) {
         let now = view.now();
-        let promise = self.promise();
+        let Some(promise) = self.promise() else { return self.slow_faults.on_excused_wait() };
+        // The allowance is fixed early, so that timeouts that grow without end cannot raise their own limit.
+        let allowance = self.allowance.unwrap_or_else(|| self.present_allowance(view));
+        self.allowance = Some(allowance);
+        let limit = self.disturbances.limit_under_loss(promise.within);
         let is_slow = !self.slow_faults.is_empty();
-        // Faults such as loss prevent a failure, but must not turn a dead cluster into a pass.
-        if is_slow
-            && self.is_judging
-            && let Some(promise) = promise
-            && self.can_serve_now(view)
-        {
-            self.slow_faults.on_wait(now, promise, self.bound());
+        // Faults such as a high loss prevent a failure, but must not turn a dead cluster into a pass.
+        if is_slow && self.is_judging && self.can_serve_now(view) {
+            self.slow_faults.on_wait(now, promise, limit + allowance, self.bound());
         } else {
             self.slow_faults.on_excused_wait();
         }
-        let Some(promise) = promise else { return };
-        let Some(guarantee) = &self.guarantee else { return };
-        // The allowance is fixed early, so that timeouts that grow without end cannot raise their own limit.
-        let allowance = *self.allowance.get_or_insert_with(|| (guarantee.allowance)(view));
-        let Some(counts) = self.due_property(view, since.after(allowance)) else { return };
-        let outage = Outage { at_ns: since.0, lasted_ns: now.since(since).as_nanos() };
+        if promise.obstacle.is_some() {
+            return;
+        }
+        let Some(unsteady) = self.unsteady_when_due(view, since, limit, allowance) else {
+            return;
+        };
+        let reason = if unsteady.is_empty() && self.last_changed_at == self.stable_since {
+            format!("nothing has changed since {} and enough nodes can serve", self.stable_since)
+        } else {
+            let Some(core) = self.core_without(&unsteady, view) else { return };
+            format!("{core} are enough to serve, and have been healthy for longer than the limit")
+        };
+        let counts = self.counts.get_or_insert_with(|| PropertyCounts::new(promise.property));
         counts.exercised(now);
         counts.violated += 1;
-        let last_changed_at = self.last_changed_at;
-        let limit = if is_slow { "under this slowness the limit" } else { "the limit" };
+        let outage = Outage { at_ns: since.0, lasted_ns: now.since(since).as_nanos() };
+        let subject = if is_slow { "under this slowness the limit" } else { "the limit" };
         let description = format!(
-            "no client was served for {outage}, although nothing has changed since {last_changed_at} and enough nodes \
-             can serve; {limit} is {}",
-            promise.within + allowance
+            "no client was served for {outage}, although {reason}; {subject} is {}",
+            limit + allowance
         );
         report.fail(Failure::new(promise.property, description));
     }
@@ -551,58 +690,4 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
             ..latency
         }
     }
-}
-
-/// Returns true if enough nodes are up, connected to each other and to enough shared disks. Each node in
-/// `indispensable` must be among them.
-///
-/// Each usable node is tried as the centre of such a set. Other nodes are added if they are connected to the centre,
-/// and also to all nodes added before, unless the system can serve with one central node (`hub`). The order of
-/// the nodes may hide a larger set. Then the function returns false and the wait is not judged, so no run fails
-/// wrongly.
-fn can_serve<M: Machine>(
-    RequiredNodes { serving, disks, indispensable }: &RequiredNodes,
-    view: View<'_, M>,
-) -> bool {
-    let are_connected = |one: NodeId, other: NodeId| {
-        one == other || view.is_connected(one, other) && view.is_connected(other, one)
-    };
-    let has_disks = |node: NodeId| {
-        disks.is_none_or(|disks| {
-            let is_reached = |disk: &NodeId| view.is_disk_up(*disk) && are_connected(node, *disk);
-            disks.among.iter().filter(is_reached).count() >= disks.at_least as usize
-        })
-    };
-    let runs_all_processes = |node: NodeId| {
-        let mut processes = view.processes().filter(|process| process.node == node);
-        processes.all(|process| !view.is_stopped(process))
-    };
-    let is_usable = |node: &NodeId| {
-        view.is_up(ProcessId::main(*node)) && runs_all_processes(*node) && has_disks(*node)
-    };
-    let among = serving.iter().fold(NodeSet::EMPTY, |all, sets| all.union(sets.among));
-    let allows_hub = matches!(serving[..], [SufficientSets { hub: true, .. }]);
-    // Nodes in `indispensable` come first, so that they are chosen before others that they are not connected to.
-    let candidates = indispensable.iter().chain(among.difference(*indispensable).iter());
-    let reached_by = |node: NodeId| -> NodeSet {
-        among.union(*indispensable).iter().filter(|other| are_connected(node, *other)).collect()
-    };
-    let usable: Vec<_> =
-        candidates.filter(is_usable).map(|node| (node, reached_by(node))).collect();
-    let is_enough = |members: NodeSet| {
-        indispensable.is_subset(members)
-            && serving.iter().all(|sets| members.intersection(sets.among).len() >= sets.at_least)
-    };
-    serving.iter().all(|sets| sets.at_least > 0)
-        && usable.iter().any(|(_, reached_by_centre)| {
-            let mut members = NodeSet::EMPTY;
-            for (node, reached) in
-                usable.iter().filter(|(node, _)| reached_by_centre.contains(*node))
-            {
-                if allows_hub || members.is_subset(*reached) {
-                    members.insert(*node);
-                }
-            }
-            is_enough(members)
-        })
 }

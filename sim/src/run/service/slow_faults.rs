@@ -21,6 +21,8 @@ pub(crate) struct SlowFaults {
     promise: Option<Option<SlowService>>,
     /// The longest wait that was neither a failure nor harmless, and the promise of its time.
     doubtful_wait: Option<(Span, SlowService)>,
+    /// The limit under that promise, with the allowance for grown timeouts and for lost messages.
+    limit: Span,
     /// The time since the last service in which clients have waited under listed slowness, and the last call in that time.
     waited: Span,
     last_call: Option<TrueTime>,
@@ -43,10 +45,6 @@ impl SlowFaults {
         self.promise = None;
     }
 
-    pub(crate) fn contains(&self, id: u32) -> bool {
-        self.present.iter().any(|planned| planned.id == id)
-    }
-
     pub(crate) const fn is_empty(&self) -> bool {
         self.present.is_empty()
     }
@@ -58,7 +56,13 @@ impl SlowFaults {
     }
 
     /// Records a call while clients wait under slowness. `normal_limit` is the limit without slowness.
-    pub(crate) fn on_wait(&mut self, now: TrueTime, promise: SlowService, normal_limit: Span) {
+    pub(crate) fn on_wait(
+        &mut self,
+        now: TrueTime,
+        promise: SlowService,
+        limit: Span,
+        normal_limit: Span,
+    ) {
         // Random faults often end before their limit, so only listed ones raise a doubt.
         if !self.present.iter().any(|planned| planned.is_listed) {
             return self.on_excused_wait();
@@ -77,6 +81,9 @@ impl SlowFaults {
             let earlier = self.doubtful_wait.map(|(_, then)| then);
             let slowest = earlier.filter(|then| then.within > promise.within).unwrap_or(promise);
             self.doubtful_wait = Some((self.waited, slowest));
+            if slowest.within == promise.within {
+                self.limit = limit;
+            }
         }
     }
 
@@ -101,13 +108,13 @@ impl SlowFaults {
 
     /// Returns the reason why the run is no pass, if there is one.
     pub(crate) fn doubt(&self) -> Option<Remark> {
-        let (waited, SlowService { within, obstacle, .. }) = self.doubtful_wait?;
-        let [waited, within] =
-            [waited, within].map(|time| Span::millis(time.as_nanos() / 1_000_000));
+        let (waited, SlowService { obstacle, .. }) = self.doubtful_wait?;
+        let [waited, limit] =
+            [waited, self.limit].map(|time| Span::millis(time.as_nanos() / 1_000_000));
         let reason = match obstacle {
             Some(obstacle) => format!("because {obstacle}"),
             None => format!(
-                "but the limit is {within} from the last change; let the slow faults last longer without other faults"
+                "but the limit is {limit} from the last change; let the slow faults last longer without other faults"
             ),
         };
         Some(Remark::Untested(format!("no client was served in {waited} of slowness, {reason}")))

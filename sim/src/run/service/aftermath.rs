@@ -1,0 +1,102 @@
+//! Measures the service that a cluster gives long after its faults, for the comparison with a fresh cluster.
+//!
+//! The cluster is *quiet* if it has had faults, all of them have ended, and all nodes run. From the time that the system has
+//! promised, its answers are counted. If the next fault then stops a single node, that fault is a *probe*, and its outage is
+//! measured too. Only the last measurement of a run is kept.
+
+use crate::cluster::clock::TrueTime;
+use interregnum_core::Span;
+use std::ops::Range;
+
+/// The service in a quiet period, after the time that the cluster may need to recover.
+#[derive(Clone, Debug)]
+pub(crate) struct Measurement {
+    pub(crate) period: Range<TrueTime>,
+    pub(crate) served_count: u64,
+    /// The time of the next change after the probe, if a probe has ended the period.
+    pub(crate) probed_until: Option<TrueTime>,
+}
+
+#[derive(Debug)]
+pub(super) struct Aftermath {
+    /// The time that the cluster may need to recover fully.
+    within: Span,
+    /// The time from which answers count. `None` unless the cluster is quiet.
+    counts_from: Option<TrueTime>,
+    served_count: u64,
+    late_until: TrueTime,
+    /// True from a probe until the next change.
+    is_probed: bool,
+    /// True once data is lost or the members have changed. A fresh cluster would then be another one.
+    is_altered: bool,
+    pub(super) measurement: Option<Measurement>,
+}
+
+impl Aftermath {
+    pub(super) const fn new(within: Span) -> Self {
+        Self {
+            within,
+            counts_from: None,
+            served_count: 0,
+            late_until: TrueTime::ZERO,
+            is_probed: false,
+            is_altered: false,
+            measurement: None,
+        }
+    }
+
+    pub(super) const fn on_lasting_damage(&mut self) {
+        self.is_altered = true;
+    }
+
+    /// The outage after a probe says nothing if too few nodes are left.
+    pub(super) const fn on_too_few_nodes(&mut self) {
+        self.is_probed = false;
+    }
+
+    /// Handles a delay that outlasts its fault, such as the grown timeout of a client. The cluster is not to blame for that wait.
+    pub(super) fn on_delay(&mut self, until: TrueTime) {
+        self.late_until = self.late_until.max(until);
+        self.is_probed = false;
+        if let Some(from) = &mut self.counts_from
+            && *from < until
+        {
+            *from = until;
+            self.served_count = 0;
+        }
+    }
+
+    #[inline]
+    pub(super) fn on_service(&mut self, now: TrueTime) {
+        if self.counts_from.is_some_and(|from| from <= now) {
+            self.served_count += 1;
+        }
+    }
+
+    /// Handles a change of the cluster. `is_quiet` describes the cluster after it.
+    pub(super) fn on_change(&mut self, now: TrueTime, is_quiet: bool, stops_one_node: bool) {
+        if self.is_probed
+            && let Some(measurement) = &mut self.measurement
+            && measurement.period.end < now
+        {
+            measurement.probed_until = Some(now);
+            self.is_probed = false;
+        }
+        if let Some(from) = self.counts_from.filter(|from| *from < now) {
+            let served_count = self.served_count;
+            self.measurement =
+                Some(Measurement { period: from..now, served_count, probed_until: None });
+            self.is_probed = stops_one_node;
+        }
+        self.counts_from =
+            (is_quiet && !self.is_altered).then(|| now.after(self.within).max(self.late_until));
+        self.served_count = 0;
+    }
+
+    /// Handles a fault that begins. One that begins together with a probe makes the outage no measure of a failover.
+    pub(super) fn on_fault(&mut self, now: TrueTime) {
+        if self.measurement.as_ref().is_some_and(|measurement| measurement.period.end == now) {
+            self.is_probed = false;
+        }
+    }
+}

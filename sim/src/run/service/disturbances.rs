@@ -1,0 +1,260 @@
+//! Records where the cluster is disturbed, so that the nodes outside these places can be required to serve.
+
+use crate::cluster::clock::TrueTime;
+use crate::run::faults::targets::ResolvedTarget;
+use crate::scenario::{ChaosKind, Fault, Members, NamedKind, Ratio};
+use crate::system::{Slowness, TrueDelays};
+use interregnum_core::{NodeId, NodeSet, Span};
+use litemap::LiteMap;
+
+/// The highest share of lost messages under which a healthy core must still serve.
+const SMALL_LOSS_PPM: u32 = 20_000;
+
+/// The factor by which such a loss lengthens the limit.
+const FACTOR_FOR_LOSS: u64 = 3;
+
+/// The number of changes at one place that may each cost a recovery, until a client is served: a failure and the return from it.
+const CHANGES_WITH_RECOVERY: u32 = 2;
+
+/// Links, from each node of the first set to each node of the second.
+type Links = Vec<(NodeSet, NodeSet)>;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Place {
+    Node(NodeId),
+    Links(Links),
+    /// The change concerns any core.
+    Everywhere,
+}
+
+/// The effect of a fault on the time that a recovery takes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Effect {
+    /// The fault stops processes, cuts links or hits clocks.
+    Constant,
+    /// The system may promise a limit for it.
+    Slowness,
+    Duplicates,
+    SmallLoss(Ratio),
+    /// The fault may prevent each attempt to recover, as the errors of a disk do.
+    Varying,
+}
+
+#[derive(Debug)]
+struct PresentFault {
+    kind: Option<ChaosKind>,
+    effect: Effect,
+    places: Vec<Place>,
+    began_at: TrueTime,
+}
+
+#[derive(Debug)]
+struct Change {
+    place: Place,
+    last_at: TrueTime,
+    count: u32,
+}
+
+/// The nodes and links that cannot be part of a healthy core.
+#[derive(Debug, Default)]
+pub(super) struct Unsteady {
+    pub(super) nodes: NodeSet,
+    links: Links,
+}
+
+impl Unsteady {
+    pub(super) fn has_link(&self, from: NodeId, to: NodeId) -> bool {
+        self.links
+            .iter()
+            .any(|(senders, receivers)| senders.contains(from) && receivers.contains(to))
+    }
+
+    pub(super) fn has_link_of(&self, nodes: NodeSet) -> bool {
+        self.links
+            .iter()
+            .any(|(senders, receivers)| !senders.union(*receivers).intersection(nodes).is_empty())
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.nodes.is_empty() && self.links.is_empty()
+    }
+
+    fn add(&mut self, place: &Place) {
+        match place {
+            Place::Node(node) => _ = self.nodes.insert(*node),
+            Place::Links(links) => self.links.extend(links),
+            Place::Everywhere => self.nodes = NodeSet::first(NodeSet::CAPACITY),
+        }
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Disturbances {
+    /// Without this promise, each change counts as one of the whole cluster.
+    recovers_fully: bool,
+    /// The share of messages that the network loses without any fault.
+    network_loss: Ratio,
+    faults: LiteMap<u32, PresentFault>,
+    /// The changes since a client was last served.
+    changes: Vec<Change>,
+    /// This leaves out the faults that still last.
+    delays: TrueDelays,
+}
+
+impl Disturbances {
+    pub(super) fn new(recovers_fully: bool, network_loss: Ratio) -> Self {
+        Self { recovers_fully, network_loss, ..Self::default() }
+    }
+
+    /// Adds a fault that begins. `name` is its kind, as events name it.
+    pub(super) fn add_fault(
+        &mut self,
+        (id, name): (u32, &str),
+        fault: &Fault,
+        affected: &ResolvedTarget,
+        now: TrueTime,
+    ) {
+        let kind = ChaosKind::ALL.iter().copied().find(|kind| kind.field() == name);
+        let loss = fault.loss.as_ref().filter(|loss| loss.only.is_none());
+        let effect = match (kind, loss) {
+            _ if Slowness::is_caused_by(fault) => Effect::Slowness,
+            _ if name == Members::CHANGE || NamedKind::of_name(name).is_some() => Effect::Varying,
+            (Some(ChaosKind::Duplication), _) => Effect::Duplicates,
+            (_, Some(loss)) if loss.ratio.as_ppm() <= SMALL_LOSS_PPM => {
+                Effect::SmallLoss(loss.ratio)
+            }
+            (Some(kind), _) if !kind.allows_service() => Effect::Varying,
+            _ => Effect::Constant,
+        };
+        let concerns_any_core = !self.recovers_fully
+            || name == Members::CHANGE
+            || !affected.clients.is_empty()
+            || matches!(effect, Effect::Slowness | Effect::SmallLoss(_));
+        let places = if concerns_any_core {
+            vec![Place::Everywhere]
+        } else if effect == Effect::Duplicates {
+            Vec::new()
+        } else if kind == Some(ChaosKind::Partition) {
+            vec![Place::Links(affected.cut_links.clone())]
+        } else {
+            affected.nodes.iter().map(Place::Node).collect()
+        };
+        self.faults.insert(id, PresentFault { kind, effect, places, began_at: now });
+    }
+
+    pub(super) fn remove_fault(&mut self, id: u32, now: TrueTime) {
+        if let Some(fault) = self.faults.remove(&id) {
+            add_length(&mut self.delays, &fault, now);
+        }
+    }
+
+    pub(super) fn places_of_fault(&self, id: u32) -> Vec<Place> {
+        self.faults.get(&id).map_or_else(|| vec![Place::Everywhere], |fault| fault.places.clone())
+    }
+
+    pub(super) fn has_faults(&self) -> bool {
+        !self.faults.is_empty()
+    }
+
+    pub(super) fn has_clock_fault(&self) -> bool {
+        let hits_clocks = |kind| matches!(kind, ChaosKind::ClockRate | ChaosKind::ClockStep);
+        self.faults.values().any(|fault| fault.kind.is_some_and(hits_clocks))
+    }
+
+    /// Returns true if no present fault acts at random.
+    pub(super) fn are_constant(&self) -> bool {
+        self.faults
+            .values()
+            .all(|fault| matches!(fault.effect, Effect::Constant | Effect::Slowness))
+    }
+
+    /// Records a change. Returns true if the system gets the whole time for a recovery again.
+    pub(super) fn add_change(&mut self, place: Place, now: TrueTime) -> bool {
+        if !self.recovers_fully || place == Place::Everywhere {
+            return true;
+        }
+        let Some(change) = self.changes.iter_mut().find(|change| change.place == place) else {
+            self.changes.push(Change { place, last_at: now, count: 1 });
+            return true;
+        };
+        // A fault and the crashes that it causes are one change.
+        if change.last_at < now {
+            change.count = change.count.saturating_add(1);
+            change.last_at = now;
+        }
+        change.count <= CHANGES_WITH_RECOVERY
+    }
+
+    #[inline]
+    pub(super) fn forget_changes(&mut self) {
+        self.changes.clear();
+    }
+
+    /// Returns true if a healthy core must serve in spite of the messages that the network loses without any fault.
+    pub(super) const fn is_network_loss_small(&self) -> bool {
+        self.recovers_fully && self.network_loss.as_ppm() <= SMALL_LOSS_PPM
+    }
+
+    /// Returns the share of messages that are lost at random, apart from the losses that count as changes.
+    fn small_loss_ppm(&self) -> u32 {
+        let mut ppm = if self.is_network_loss_small() { self.network_loss.as_ppm() } else { 0 };
+        for fault in self.faults.values() {
+            if let Effect::SmallLoss(ratio) = fault.effect {
+                ppm = ppm.saturating_add(ratio.as_ppm());
+            }
+        }
+        ppm
+    }
+
+    /// Returns a limit as it applies under the present loss of messages.
+    pub(super) fn limit_under_loss(&self, limit: Span) -> Span {
+        if self.recovers_fully && self.small_loss_ppm() > 0 {
+            limit.times(FACTOR_FOR_LOSS)
+        } else {
+            limit
+        }
+    }
+
+    /// Returns the places that have changed after `since`, or have a fault with a varying effect. Returns `None` if no core must
+    /// serve under the present faults.
+    pub(super) fn unsteady_after(&self, since: TrueTime) -> Option<Unsteady> {
+        if !self.recovers_fully {
+            return self.are_constant().then(Unsteady::default);
+        }
+        if self.small_loss_ppm() > SMALL_LOSS_PPM {
+            return None;
+        }
+        let mut unsteady = Unsteady::default();
+        for fault in self.faults.values().filter(|fault| fault.effect == Effect::Varying) {
+            for place in &fault.places {
+                unsteady.add(place);
+            }
+        }
+        for change in self.changes.iter().filter(|change| change.last_at > since) {
+            unsteady.add(&change.place);
+        }
+        Some(unsteady)
+    }
+
+    pub(super) fn add_delay(&mut self, delay: Span) {
+        self.delays.longest = self.delays.longest.max(delay);
+    }
+
+    pub(super) fn true_delays(&self, now: TrueTime) -> TrueDelays {
+        let mut delays = self.delays;
+        for fault in self.faults.values() {
+            add_length(&mut delays, fault, now);
+        }
+        delays
+    }
+}
+
+/// Counts the length of a fault as a delay, if the fault can hold something up for as long as it lasts.
+fn add_length(delays: &mut TrueDelays, fault: &PresentFault, now: TrueTime) {
+    let length = now.since(fault.began_at);
+    match fault.kind {
+        Some(ChaosKind::Pause) => delays.longest_pause = delays.longest_pause.max(length),
+        Some(ChaosKind::HungDisk | ChaosKind::Slow) => delays.longest = delays.longest.max(length),
+        _ => {}
+    }
+}

@@ -1,0 +1,146 @@
+//! Compares a cluster after its faults with a fresh one that has the same settings.
+//!
+//! A cluster can serve and still be damaged: a timeout never shrinks, or retries feed each other. No formula finds that, but
+//! runs without the earlier faults show what is normal. The cluster fails only if it is far worse than each of many such runs.
+//! So the first fresh run usually ends the comparison.
+
+use super::aftermath::Measurement;
+use crate::cluster::clock::TrueTime;
+use crate::run::latency::Outage;
+use crate::run::outcome::{Observed, Outcome};
+use crate::scenario::{CalmPhase, Duration, Fault, Network, Scenario, Target};
+use crate::system::FullRecovery;
+use interregnum_core::Span;
+use std::ops::Range;
+
+/// The number of fresh runs that must all be much better. Their seeds are fixed, so a replay has the same result.
+const FRESH_RUNS: u64 = 32;
+
+/// The cluster may serve this many times fewer calls than a fresh one.
+const RATE_FACTOR: u64 = 2;
+
+/// Its failover may take this many times as long as that of a fresh cluster.
+const OUTAGE_FACTOR: u64 = 3;
+
+/// Rates are compared only if a fresh cluster serves so many calls in the same time. Fewer are a matter of chance.
+const MIN_CALLS: u64 = 30;
+
+/// Returns the target of the probe with this number. The roles take turns.
+pub(crate) fn probed_node(recovery: &FullRecovery, number: u64) -> Target {
+    match number.checked_rem(recovery.roles.len() as u64).and_then(|it| usize::try_from(it).ok()) {
+        Some(index) => Target::Any { word: recovery.roles[index].to_owned(), other_than: None },
+        None => Target::Random(1),
+    }
+}
+
+pub(crate) struct FreshCluster<'c> {
+    pub(crate) scenario: &'c Scenario,
+    /// The network of the run, which may differ from that of the scenario.
+    pub(crate) network: &'c Network,
+    pub(crate) recovery: FullRecovery,
+    /// The time that a start or a recovery may take.
+    pub(crate) bound: Span,
+    /// The length of the shortest outage that runs record.
+    pub(crate) shortest_outage: Span,
+    /// Runs a scenario with a seed. Returns `None` if the run is cancelled.
+    pub(crate) run: &'c dyn Fn(&Scenario, u64) -> Option<Outcome>,
+}
+
+impl FreshCluster<'_> {
+    /// Describes the way in which the measured cluster is much worse than a fresh one, if it is.
+    pub(crate) fn compare(&self, measured: &Measurement, outages: &[Outage]) -> Option<String> {
+        self.compare_rate(measured).or_else(|| {
+            let probed = measured.period.end..measured.probed_until?;
+            self.compare_failover(longest_outage(outages, &probed), &probed)
+        })
+    }
+
+    fn compare_rate(
+        &self,
+        Measurement { period, served_count, .. }: &Measurement,
+    ) -> Option<String> {
+        let length = period.end.since(period.start);
+        let scenario = self.scenario_with(Vec::new(), length.min(self.bound));
+        let mut fewest = u64::MAX;
+        for seed in 0..FRESH_RUNS {
+            let outcome = self.run_that_holds(&scenario, seed)?;
+            let started_ns = outcome.latency.start_up.map_or(0, |start| start.until_ns());
+            let served = outcome.counts.get("served").copied().unwrap_or(0);
+            let served_in_length = u128::from(served) * u128::from(length.as_nanos())
+                / u128::from(outcome.virtual_ns.saturating_sub(started_ns).max(1));
+            fewest = fewest.min(u64::try_from(served_in_length).unwrap_or(u64::MAX));
+            if served.min(fewest) < MIN_CALLS || fewest <= served_count.saturating_mul(RATE_FACTOR)
+            {
+                return None;
+            }
+        }
+        let Range { start, end } = period;
+        Some(format!(
+            "after its faults, the cluster serves {served_count} calls from {start} to {end}; a fresh cluster serves at \
+             least {fewest} in such a time"
+        ))
+    }
+
+    fn compare_failover(&self, outage: Span, probed: &Range<TrueTime>) -> Option<String> {
+        let mut longest = self.shortest_outage;
+        let mut has_failover = false;
+        // A fresh outage need not be followed to its end, and no outage begins much later than its fault.
+        let length = probed.end.since(probed.start).min(outage.times(2) + self.bound);
+        let at = self.bound.mul_div_ceil(1, 2);
+        let fresh_probed = TrueTime::ZERO.after(at)..TrueTime::ZERO.after(at + length);
+        for seed in 0..FRESH_RUNS {
+            if outage <= longest.times(OUTAGE_FACTOR) {
+                return None;
+            }
+            let probe = Fault::power_loss(probed_node(&self.recovery, seed)).at(at);
+            let outcome =
+                self.run_that_holds(&self.scenario_with(vec![probe], at + length), seed)?;
+            let fresh_outage = longest_outage(&outcome.latency.outages, &fresh_probed);
+            // A probe may stop a node that all others need. That outage never ends, and would excuse any failover.
+            let lacks_nodes = fresh_outage > length.mul_div_floor(9, 10)
+                && Span::nanos(outcome.latency.unserved_ns) < fresh_outage.mul_div_floor(1, 2);
+            if !lacks_nodes {
+                longest = longest.max(fresh_outage);
+                has_failover = true;
+            }
+        }
+        let [outage_ms, longest_ms] =
+            [outage, longest].map(|time| Span::millis(time.as_nanos() / 1_000_000));
+        (has_failover && outage > longest.times(OUTAGE_FACTOR)).then(|| {
+            format!(
+                "after its faults, the failover at {} takes {outage_ms}; a fresh cluster needs at most {longest_ms}",
+                probed.start
+            )
+        })
+    }
+
+    /// Returns `None` if the fresh cluster fails itself. Other seeds find that failure with a simpler story.
+    fn run_that_holds(&self, scenario: &Scenario, seed: u64) -> Option<Outcome> {
+        (self.run)(scenario, seed).filter(|outcome| outcome.observed == Observed::Held)
+    }
+
+    fn scenario_with(&self, faults: Vec<Fault>, duration: Span) -> Scenario {
+        let mut scenario = Scenario {
+            faults,
+            chaos: None,
+            network: self.network.clone(),
+            duration: Some(Duration(duration)),
+            calm: CalmPhase::default(),
+            ..self.scenario.clone()
+        };
+        scenario.clear_repetitions();
+        scenario.edit_members(|members| {
+            members.changes.clear();
+            members.random = 0;
+        });
+        scenario
+    }
+}
+
+/// Returns the longest time of one outage within a period.
+fn longest_outage(outages: &[Outage], period: &Range<TrueTime>) -> Span {
+    let length_within = |outage: &Outage| {
+        outage.until_ns().min(period.end.0).saturating_sub(outage.at_ns.max(period.start.0))
+    };
+    Span::nanos(outages.iter().map(length_within).max().unwrap_or(0))
+}

@@ -1,0 +1,36 @@
+//! The promise to recover fully, and the delays that a run has really had.
+
+use interregnum_core::Span;
+
+/// The promise that a system keeps the three rules of service:
+///
+/// 1. A healthy core serves, whatever happens to the other nodes. Duplicates and a small loss of messages are no excuse.
+/// 2. The time limit follows from the scenario. A machine cannot lengthen it.
+/// 3. Some time after its faults, the cluster is as good as a fresh one: in its rate of service, and in one further failover.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct FullRecovery {
+    /// The time after the last fault from which the cluster is compared with a fresh one.
+    pub within: Span,
+    /// The roles whose holders the further failover stops. If there are none, it stops any node.
+    pub roles: &'static [&'static str],
+}
+
+impl FullRecovery {
+    /// Promises that the cluster is as good as a fresh one this long after its last fault.
+    #[must_use]
+    pub const fn within(within: Span, roles: &'static [&'static str]) -> Self {
+        Self { within, roles }
+    }
+}
+
+/// The longest delays that faults have caused in a run so far.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct TrueDelays {
+    /// The longest extra time of one message, disk operation or computation. A hung disk and a `slow` node count with the whole
+    /// length of their fault.
+    pub longest: Span,
+    /// The longest pause of a process.
+    pub longest_pause: Span,
+}
