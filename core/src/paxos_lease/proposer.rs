@@ -78,6 +78,10 @@ impl<R: Rules> PaxosLease<R> {
         let may_ask = self.starts.known
             && self.saved_terms == SavedTerms::Durable
             && config.rules.may_use_ballot(self.starts.durable);
+        if is_taken {
+            self.proposer.slow_attempt_time =
+                config.rules.attempt_time_of_bystander(self.proposer.slow_attempt_time);
+        }
         if is_taken || !may_ask {
             return;
         }

@@ -112,6 +112,12 @@ pub trait ProposerRules {
         start_is_durable
     }
 
+    /// Returns the time that an attempt may need, after a pause in which this node has made none because another one holds the
+    /// lease. `measured` is the time before that pause. Nothing shows a bystander that the cluster is fast again.
+    fn attempt_time_of_bystander(&self, measured: Span) -> Span {
+        measured.mul_div_floor(3, 4)
+    }
+
     /// Returns true if a node may ask for the lease after its disk lost the number of its starts.
     fn may_propose_after_amnesia(&self) -> bool {
         false

@@ -64,6 +64,7 @@
 //! **Not implemented:** failure detectors for thousands of nodes; a second disk for checkpoints.
 
 pub mod config;
+pub(crate) mod echo;
 mod epochs;
 mod id;
 mod job;
@@ -288,7 +289,7 @@ impl<R: Rules> Recovery<R> {
         self.manager()?.term_in(role, now)
     }
 
-    /// Returns the time by which this service has lengthened its timeouts for one epoch, because the cluster was slow.
+    /// Returns the time by which this service has lengthened its timeouts for one wait, because the cluster is slow.
     #[must_use]
     pub fn extra_wait(&self, config: &Config<R>) -> Span {
         self.manager().map_or(Span::ZERO, |manager| manager.extra_wait(config))
@@ -320,6 +321,12 @@ pub fn initial_record<R: Rules>() -> (DiskPlace, <Recovery<R> as Machine>::Recor
 }
 
 type Cx<'h, R> = Context<'h, Recovery<R>>;
+
+/// Returns true if two epochs have begun since the one that saved the state from which the job continues. The cluster may then be
+/// too slow for the configured timeouts.
+const fn is_stalled(current: Epoch, saved_in: Epoch) -> bool {
+    current.0 >= saved_in.0.saturating_add(2)
+}
 
 /// Sends a message to a process of another node.
 fn send<R: Rules>(to: NodeId, part: NodePart, message: Message, cx: &mut Cx<'_, R>) {

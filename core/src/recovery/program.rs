@@ -3,14 +3,18 @@
 //! The program does not communicate with other nodes. It gives its contribution to each step to the proxy, which
 //! answers with the total of all contributions. If the job goes on with fewer nodes, a program computes several ranks.
 //! After a fault, the service makes the program idle, and the proxy of the next epoch restores an earlier state.
+//!
+//! If epochs fail without progress, the program tells its service in each beat how long an overdue step has taken. So the other
+//! nodes wait for a slow program, but not for one that hangs.
 
+use super::echo::Echo;
 use super::epochs::JobResult;
 use super::id::{Epoch, Rank};
 use super::job::RankData;
 use super::message::{Notice, Timer};
 use super::rules::Rules;
-use super::{Config, Cx, PROXY, Recovery, Settings, notify};
-use crate::{Input, Layers, Span, Window};
+use super::{Config, Cx, MANAGER, PROXY, Recovery, Settings, is_stalled, notify, send};
+use crate::{Input, Layers, LocalTime, Span, Window};
 use core::fmt;
 use litemap::LiteMap;
 
@@ -24,6 +28,12 @@ pub(super) struct Program {
     current_steps: LiteMap<Rank, CurrentStep>,
     /// True if the step is computed.
     is_done: bool,
+    /// True if the program reports overdue steps in this epoch.
+    reports_delays: bool,
+    /// The time for which the step will have lasted at the next report. Pauses of the program do not count.
+    step_time: Span,
+    /// True if the latest step that was watched has been overdue.
+    was_overdue: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -58,6 +68,9 @@ impl Program {
                 self.is_done = true;
                 self.contribute(config, cx);
             }
+            Input::Timer(Layers::Upper(Timer::Again)) if !self.is_done => {
+                self.report_delay(config, cx)
+            }
             // The proxy has not answered, so contribute again.
             Input::Timer(Layers::Upper(Timer::Again)) => self.contribute(config, cx),
             _ => {}
@@ -70,6 +83,7 @@ impl Program {
                 if epoch > self.epoch {
                     self.epoch = epoch;
                     self.current_steps.clear();
+                    self.reports_delays = self.was_overdue || is_stalled(epoch, work.epoch);
                 }
                 // The proxy repeats the notice until it has contributions of all ranks.
                 if !self.current_steps.contains_key(&work.rank) {
@@ -118,6 +132,20 @@ impl Program {
         let extra_time = if is_checkpoint_due { saving } else { Span::ZERO };
         let time = |span: Span| span.times(rank_count) + extra_time;
         cx.arm(Layers::Upper(Timer::Work), Window { min: time(min), max: time(max) });
+        if self.reports_delays {
+            self.was_overdue = false;
+            self.step_time = time(max) + config.settings().beat;
+            cx.arm(Layers::Upper(Timer::Again), Window::exactly(self.step_time));
+        }
+    }
+
+    fn report_delay<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
+        let reply = Echo::Reply { sent_at: LocalTime::default(), own_delay: self.step_time };
+        send(config.me(), MANAGER, reply.to_message(), cx);
+        let beat = config.settings().beat;
+        self.was_overdue = true;
+        self.step_time = self.step_time + beat;
+        cx.arm(Layers::Upper(Timer::Again), Window::exactly(beat));
     }
 
     /// Sends the contributions to the proxy, and repeats them until the proxy answers.

@@ -171,6 +171,34 @@ pub trait ManagerRules {
         !runs
     }
 
+    /// Returns the factor for the configured waits after this number of epochs without progress. A failed epoch does not show that
+    /// any node is slow, so only measured delays lengthen a wait.
+    fn wait_factor(&self, failed_epochs: u64) -> u64 {
+        1
+    }
+
+    /// Returns true if the coordinator forgets a conflict. `is_outdated` is true if the conflict is old, or its cause has ended.
+    fn forgets_conflict(&self, is_outdated: bool) -> bool {
+        is_outdated
+    }
+
+    /// Returns the nodes whose lags a service forgets when `restarted` has started again. `all` are the nodes of the cluster.
+    fn lags_to_forget(&self, restarted: NodeId, all: NodeSet) -> NodeSet {
+        [restarted].into_iter().collect()
+    }
+
+    /// Returns the nodes whose timeouts grow after a gap between the heartbeats of `sender`. `is_outage` is true if no delay
+    /// explains the gap. `all` are the nodes of the cluster.
+    fn nodes_with_gap(&self, sender: NodeId, is_outage: bool, all: NodeSet) -> NodeSet {
+        if is_outage { NodeSet::EMPTY } else { [sender].into_iter().collect() }
+    }
+
+    /// Returns true if the director moves ranks to spares. `is_due` is true if that separates the two copies of a checkpoint, and the
+    /// job has run undisturbed for long enough.
+    fn separates_copies(&self, is_due: bool) -> bool {
+        is_due
+    }
+
     /// Returns true if a service leaves the epoch when the process of its library ends.
     fn watches_library(&self) -> bool {
         true

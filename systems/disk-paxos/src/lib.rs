@@ -213,6 +213,10 @@ impl System for DiskPaxosSystem {
         Some(&properties::V6)
     }
 
+    fn recovers_fully(&self, setup: &Setup<'_, Self>) -> Option<FullRecovery> {
+        Some(FullRecovery::within(self.calm_bound(setup), &[]))
+    }
+
     fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {
         // A ballot takes eight round trips. The processors may disturb each other four times each while their pauses grow.
         let round_trips = 8 * 4 * u64::from(setup.scenario.cluster.nodes.max(2));
@@ -222,6 +226,15 @@ impl System for DiskPaxosSystem {
 
     fn calm_allowance(process: &Self::Process, config: &Config<Planted>) -> Span {
         process.extra_wait(config)
+    }
+
+    /// A timeout is at most twice as long as a late answer took, which a fast clock may count double. Each processor needs room for
+    /// one timeout in its backoff, and eight backoffs pass until that has shrunk.
+    fn longest_allowance(&self, setup: &Setup<'_, Self>, delays: &TrueDelays) -> Span {
+        let Setup { scenario, .. } = *setup;
+        let normal = scenario.network.delay.longest().times(2) + scenario.disks.sync.longest();
+        let longest_answer = normal + delays.longest.times(3) + delays.longest_pause;
+        longest_answer.times(4 * 8 * u64::from(scenario.cluster.nodes))
     }
 
     fn is_answer(reply: &Reply<Proposal>) -> bool {

@@ -278,6 +278,19 @@ impl<S: SubstrateSystem> System for ElectionSystem<S> {
         }
     }
 
+    /// An unsteady candidate may keep its lease, and still fail to reach the resource.
+    fn serving_without(
+        &self,
+        setup: &Setup<'_, Self>,
+        unsteady: NodeSet,
+        view: View<'_, Self::Process>,
+    ) -> SufficientSets {
+        if unsteady.iter().any(|node| view.is_up(ProcessId::main(node))) {
+            return NO_NODES;
+        }
+        self.serving(setup, view)
+    }
+
     fn always_healed(&self, setup: &Setup<'_, Self>) -> NodeSet {
         [explore::resource(setup.scenario).node].into_iter().collect()
     }
@@ -314,6 +327,10 @@ impl<S: SubstrateSystem> System for ElectionSystem<S> {
 
     fn service(&self) -> Option<&'static Property> {
         Some(&properties::V11)
+    }
+
+    fn recovers_fully(&self, setup: &Setup<'_, Self>) -> Option<FullRecovery> {
+        Some(FullRecovery::within(self.calm_bound(setup), &["leader"]))
     }
 
     fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {

@@ -62,8 +62,8 @@ use interregnum_sim::cluster::{Deployed, Deployment};
 use interregnum_sim::registry::{AnySystem, Registration};
 use interregnum_sim::scenario::{ChaosKind, Mistake, Ratio, Scenario};
 use interregnum_sim::system::{
-    ChangeRequest, Chunk, EndOfClaims, Membership, RandomSettings, Setup, SlowService, Slowness,
-    Storyteller, SufficientSets, System, Tolerance, Workload, concat_names,
+    ChangeRequest, Chunk, EndOfClaims, FullRecovery, Membership, RandomSettings, Setup,
+    SlowService, Slowness, Storyteller, SufficientSets, System, Tolerance, Workload, concat_names,
 };
 use process::{PART_NAMES, Process};
 use serde_json::Value;
@@ -271,6 +271,10 @@ impl System for LeadershipSystem {
             Layers::Upper(Call::Act { .. }) => true,
             _ => false,
         }
+    }
+
+    fn recovers_fully(&self, setup: &Setup<'_, Self>) -> Option<FullRecovery> {
+        Some(FullRecovery::within(self.calm_bound(setup), &["holder", "log-leader"]))
     }
 
     fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {

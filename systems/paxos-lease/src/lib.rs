@@ -189,6 +189,10 @@ impl System for PaxosLeaseSystem {
         Some(&properties::V10)
     }
 
+    fn recovers_fully(&self, setup: &Setup<'_, Self>) -> Option<FullRecovery> {
+        Some(FullRecovery::within(self.calm_bound(setup), &["holder"]))
+    }
+
     fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {
         let promise = SlowService::within(&properties::V10, self.calm_bound(setup));
         Some(setup.settings.slow_service(promise, setup.scenario, slowness))

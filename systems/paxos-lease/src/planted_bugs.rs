@@ -108,6 +108,8 @@ interregnum_sim::planted_bugs! {
     "E39" = "asks-before-start-is-durable", caught by "L8":
         "a node asks for the lease before its number of starts is durable",
         or by [("L5", "the next life has the same number of starts, and uses the same ballots")];
+    "E40" = "bystander-stays-slow", caught by "V10":
+        "a node that does not hold the lease keeps the long pauses of a slow time, so that a later failover is slow too";
 
     exempt
     "E9" = "subtraction-wraps":
@@ -184,6 +186,8 @@ interregnum_sim::planted_rules! {
 
     impl ProposerRules from CorrectRules;
 
+    fn attempt_time_of_bystander(measured: Span) -> Span:
+        "E40" => measured;
     fn may_use_ballot(start_is_durable: bool) -> bool:
         StartNotDurable => true,
         "E39" => true;

@@ -151,6 +151,10 @@ macro_rules! implement_system {
                 Some(&properties::V1)
             }
 
+            fn recovers_fully(&self, setup: &Setup<'_, Self>) -> Option<FullRecovery> {
+                Some(FullRecovery::within(self.calm_bound(setup), &["leader"]))
+            }
+
             fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {
                 // A client may try each node with a timeout that has grown to two answers.
                 let search = slowness.round_trip().times(4 * u64::from(setup.scenario.cluster.nodes));

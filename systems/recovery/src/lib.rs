@@ -45,7 +45,7 @@ pub use planted_bugs::{Bug, MUTANTS, Planted};
 pub use settings::{OnLoss, RecoverySettings};
 
 use checks::checkpoints::{abandoned_work, kept_states, rollback, saved_states};
-use checks::epochs::{accusations, assignments, directors, growth, reports};
+use checks::epochs::{accusations, assignments, detection, directors, growth, reports, separation};
 use checks::evidence;
 use checks::job::{idle_programs, lockstep, progress, results};
 use checks::measurements::{formulas, recovery_counts, roles, slowest_rank, training, waits};
@@ -106,10 +106,10 @@ impl System for RecoverySystem {
 
     fn properties(&self) -> Vec<Property> {
         use properties::{FL1, FS4, FS5, FS6, FS11, FS12, FS13, FS14, FS16, FS19, FS20, FS21};
-        use properties::{FL2, FS22, FS23, FS24, FS25, FS26, FS27, FS28};
+        use properties::{FL2, FL3, FL4, FS22, FS23, FS24, FS25, FS26, FS27, FS28};
         [
             FS4, FS5, FS6, FS11, FS12, FS13, FS14, FS16, FS19, FS20, FS21, FS22, FS23, FS24, FS25,
-            FS26, FS27, FS28, FL1, FL2,
+            FS26, FS27, FS28, FL1, FL2, FL3, FL4,
         ]
         .into_iter()
         .chain(self.lower_properties())
@@ -192,6 +192,19 @@ impl System for RecoverySystem {
             let calm_length = scenario.calm.within.map_or(calm_bound, |at| at.0.max(calm_bound));
             checks.push(growth::GrowthCheck::new(pause, forming_time, calm_length).into_check());
         }
+        let memory = settings.memory_of_delays(scenario);
+        checks.push(
+            detection::DetectionCheck::new(settings.detection_bound(scenario), memory).into_check(),
+        );
+        let groups = separation::groups_of(scenario);
+        let rank_count = settings.rank_count(scenario).into();
+        if settings.on_loss != OnLoss::Wait
+            && separation::is_possible(&groups, nodes.into(), rank_count)
+        {
+            let (pause, forming_time) = settings.growth_times(scenario);
+            let forming_time = forming_time + settings.longest_task(scenario).times(2);
+            checks.push(separation::SeparationCheck::new(groups, pause, forming_time).into_check());
+        }
         if settings.elects_director {
             checks.push(directors::DirectorCheck::default().into_check());
         }
@@ -244,7 +257,16 @@ impl System for RecoverySystem {
     }
 
     fn serving(&self, setup: &Setup<'_, Self>, view: View<'_, Process>) -> SufficientSets {
-        needed_nodes::serving_nodes(setup.settings, setup.scenario, view)
+        self.serving_without(setup, NodeSet::EMPTY, view)
+    }
+
+    fn serving_without(
+        &self,
+        setup: &Setup<'_, Self>,
+        unsteady: NodeSet,
+        view: View<'_, Process>,
+    ) -> SufficientSets {
+        needed_nodes::serving_nodes(setup.settings, setup.scenario, unsteady, view)
     }
 
     fn always_healed(&self, setup: &Setup<'_, Self>) -> NodeSet {
@@ -263,13 +285,28 @@ impl System for RecoverySystem {
         Some(&properties::FL1)
     }
 
+    fn recovers_fully(&self, setup: &Setup<'_, Self>) -> Option<FullRecovery> {
+        let Setup { settings, scenario, .. } = *setup;
+        let mut within = self.calm_bound(setup).max(settings.memory_of_delays(scenario));
+        if settings.on_loss == OnLoss::Shrink {
+            // FL2 judges the growth of the job, with the pause that its failed attempts allow.
+            within = within + settings.growth_times(scenario).0.times(1 << growth::MAX_DOUBLINGS);
+        }
+        Some(FullRecovery::within(within, &["worker", "leader"]))
+    }
+
     fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {
         let promise = SlowService::within(&properties::FL1, self.calm_bound(setup));
         Some(setup.settings.slow_service(promise, setup.scenario, slowness))
     }
 
     fn calm_allowance(process: &Process, config: &Config<Planted>) -> Span {
-        process.extra_wait(config).times(settings::MAX_FAILED_EPOCHS)
+        process.extra_wait(config)
+    }
+
+    /// A wait grows by three times the lag of a node. That lag consists of two messages, a sync and a step. Pauses cause no lag.
+    fn longest_allowance(&self, _: &Setup<'_, Self>, delays: &TrueDelays) -> Span {
+        delays.longest.times(3 * 4)
     }
 
     fn is_work(timer: &<Process as Machine>::Timer) -> bool {

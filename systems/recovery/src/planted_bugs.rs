@@ -107,6 +107,16 @@ interregnum_sim::planted_bugs! {
         "a job that has gone back to its start deletes new checkpoints until a state is stable";
     "FB89" = "shards-overlap", caught by "FS11":
         "the training data is divided as if the job had one rank less, so that some of it counts twice";
+    "FB90" = "doubles-waits", caught by "FL1":
+        "each failed epoch doubles the waits of the next one, although no node has answered late";
+    "FB91" = "keeps-old-conflicts", caught by "FL1":
+        "the coordinator never forgets a conflict, so that it avoids the only nodes that can work together";
+    "FB92" = "restart-resets-timeouts", caught by "FL1":
+        "a node that restarts makes each service forget how slow all other nodes are";
+    "FB93" = "outages-blind-detector", caught by "FL3":
+        "each outage of one node's links lengthens the timeout for the heartbeats of all nodes";
+    "FB94" = "never-separates-again", caught by "FL4":
+        "two copies of a checkpoint stay in one group, although the nodes of another group are back";
 
     exempt
     "FB3b" = "linked-to-the-one-before":
@@ -173,6 +183,16 @@ interregnum_sim::planted_rules! {
         };
     fn node_load(rank_count: usize) -> usize:
         PilesUpRanks => rank_count.min(1);
+    fn wait_factor(failed_epochs: u64) -> u64:
+        "FB90" => 1 << failed_epochs.min(30);
+    fn forgets_conflict(is_outdated: bool) -> bool:
+        "FB91" => false;
+    fn lags_to_forget(restarted: NodeId, all: NodeSet) -> NodeSet:
+        "FB92" => all;
+    fn nodes_with_gap(sender: NodeId, is_outage: bool, all: NodeSet) -> NodeSet:
+        "FB93"(correct) => if is_outage { all } else { correct };
+    fn separates_copies(is_due: bool) -> bool:
+        "FB94" => false;
     fn watches_library() -> bool:
         ReconnectsLibrary => false;
     fn grows(is_due: bool) -> bool:

@@ -149,7 +149,7 @@ pub const FS28: Property = Property::invariant(
     "FS28",
     "an epoch is replaced only after a fault",
     "once an epoch has run, a director asks for the next one only after an accusation, if checkpoints are missing, to \
-     let a shrunk job grow, or after a fault: a member that the epoch needs has restarted or cannot be heard, or the \
+     let a shrunk job grow, to separate two copies, or after a fault: a member that the epoch needs has restarted or cannot be heard, or the \
      director's service has just stopped. An epoch that does not run may also be replaced if it was slowed by a fault \
      of its members or the keepers of the log, by lost messages, or by a new leader of the log",
 );
@@ -175,6 +175,25 @@ pub const FL2: Property = Property::liveness(
      rank. The bound is the pause before it grows, and the time to find a director and form an epoch. The pause \
      doubles with each attempt to grow that makes no state stable, at most ten times. It is reset when an epoch that \
      has grown, or has a node for each rank, makes a state stable",
+);
+
+/// FL3: a crash is noticed in time.
+pub const FL3: Property = Property::liveness(
+    "FL3",
+    "the crash of a working node is noticed in time",
+    "if the service of a node with a rank stops in a running epoch, the other nodes leave that epoch within four times \
+     the timeout for heartbeats, two beats and a few round trips. A crash is not judged if another service stops or starts at about the \
+     same time, or if a fault has caused delays in the last 300 beats",
+);
+
+/// FL4: the copies of checkpoints are separated again.
+pub const FL4: Property = Property::liveness(
+    "FL4",
+    "the copies of a checkpoint return to different groups",
+    "if all nodes are healthy and `cluster.groups` allow it, the two copies of each checkpoint get nodes of different \
+     groups. The bound is the time for two tasks, a pause, and the time to find a director and form an epoch. The pause \
+     may double with each epoch since the copies were last separated, at most ten times. With `wait`, ranks never move. \
+     Groups that overlap are not judged",
 );
 
 pub(super) const NOTATION: &[(&str, &str)] = &[

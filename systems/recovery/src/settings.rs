@@ -88,7 +88,7 @@ impl Default for RecoverySettings {
 /// The number of epochs that may fail after the faults. The faults interrupt one, and one contains a node that turns
 /// out to be unusable. Two leave out the wrong one of two nodes. Two more fail because a node is left out only after
 /// its second failure.
-pub(crate) const MAX_FAILED_EPOCHS: u64 = 6;
+const MAX_FAILED_EPOCHS: u64 = 6;
 /// The number of further epochs that may fail because the job tries to use a node again that cannot reach the others.
 const MAX_FAILED_GROWTH: u64 = 4;
 
@@ -321,6 +321,23 @@ impl RecoverySettings {
     pub(super) fn longest_until_accused(&self, scenario: &Scenario) -> Span {
         let Settings { beat, suspect, patience, .. } = self.core_settings(scenario);
         Ppm(scenario.clocks.rate_ppm.min(500_000)).longest_real_time(suspect + patience + beat)
+    }
+
+    /// Returns the longest time until a service notices that a node has stopped. Outages of that node's links may have made its
+    /// timeout four times as long.
+    pub(super) fn detection_bound(&self, scenario: &Scenario) -> Span {
+        let Settings { beat, suspect, .. } = self.core_settings(scenario);
+        let clock_error = Ppm(scenario.clocks.rate_ppm.min(500_000));
+        let round_trip = scenario.network.delay.longest().times(2);
+        // A service may have measured a normal lag, and its clock may be fast.
+        let lag = (round_trip + scenario.disks.sync.longest()).times(2);
+        clock_error.longest_real_time((suspect + lag).times(4) + beat.times(2)) + round_trip
+    }
+
+    /// Returns the longest time for which a service keeps the timeouts that slowness has lengthened.
+    pub(super) fn memory_of_delays(&self, scenario: &Scenario) -> Span {
+        let clock_error = Ppm(scenario.clocks.rate_ppm.min(500_000));
+        clock_error.longest_real_time(self.core_settings(scenario).beat.times(300))
     }
 
     /// Returns the longest time that a client waits for the next result without faults. It is the time for the steps of

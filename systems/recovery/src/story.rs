@@ -2,6 +2,7 @@
 
 use crate::checks::evidence::state_of;
 use crate::process::Process;
+use interregnum_core::internal::Echo;
 use interregnum_core::recovery::{
     Command, Epoch, LibraryNotice, Log, Message, Notice, Rank, RankData, Record, Report, Roster,
 };
@@ -149,7 +150,11 @@ fn describe_message(message: &Message) -> Option<String> {
             format!("Done({epoch}, task {})", digest.task)
         }
         Message::Order { command, .. } => format!("{command:?}"),
-        Message::Beat(beat) => format!("Beat(hears {})", beat.hears),
+        Message::Beat(beat) => match Echo::of(beat) {
+            Some(Echo::Request { .. }) => "EchoRequest".to_owned(),
+            Some(Echo::Reply { own_delay, .. }) => format!("EchoReply(own delay {own_delay})"),
+            None => format!("Beat(hears {})", beat.hears),
+        },
         Message::Table(table) => format!("Table({})", table.current()),
         Message::Part { epoch, work, .. } => format!("Part({epoch}, {})", describe_work(work)),
         Message::Keep { work, .. } => format!("Keep({})", describe_work(work)),

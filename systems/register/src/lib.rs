@@ -191,6 +191,10 @@ impl System for RegisterSystem {
         Some(&properties::V5)
     }
 
+    fn recovers_fully(&self, setup: &Setup<'_, Self>) -> Option<FullRecovery> {
+        Some(FullRecovery::within(self.calm_bound(setup), &[]))
+    }
+
     fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {
         // A call has up to three phases, each with two syncs. Twenty calls give the timeouts time to grow, and the clients time
         // to get out of each other's way.

@@ -24,7 +24,8 @@ impl Selection<'_> {
     /// lowest `load`, which follows from their number of ranks. Of these, nodes that had a rank in the last epoch that
     /// ran come first, because one of them must have a rank again. Then come the nodes outside the groups of the
     /// neighbouring ranks, the least suspected nodes, and those whose groups have the fewest ranks. Finally, nodes
-    /// swap ranks if that separates two neighbours of one group. They then fetch the checkpoints of their new ranks.
+    /// swap ranks if that separates two neighbours of one group. They then fetch the checkpoints of their new ranks. If that is
+    /// not enough, spares take over ranks.
     pub(super) fn assign_ranks(
         &self,
         available: NodeSet,
@@ -80,6 +81,9 @@ impl Selection<'_> {
         }
         let mut nodes_by_rank: Vec<_> = nodes_by_rank.into_iter().collect::<Option<_>>()?;
         self.separate_groups(&mut nodes_by_rank);
+        while let Some(better) = self.with_one_spare(&nodes_by_rank, available) {
+            nodes_by_rank = better;
+        }
         let working: NodeSet = nodes_by_rank.iter().copied().collect();
         let has_overlap = required.is_empty() || !required.intersection(working).is_empty();
         let latest_life = |node| table.latest_life(node);
@@ -87,6 +91,45 @@ impl Selection<'_> {
         let spares =
             available.difference(working).iter().map(latest_life).collect::<Option<_>>()?;
         has_overlap.then_some((ranks, spares))
+    }
+
+    /// Returns the number of neighbours in a ring of nodes that share a group.
+    pub(super) fn shared_count(&self, ring: &[NodeId]) -> usize {
+        let pairs = ring.iter().zip(ring.iter().cycle().skip(1));
+        pairs.filter(|(one, next)| self.share_group(**one, **next)).count()
+    }
+
+    /// Returns a ring in which a spare has replaced one node, if fewer neighbours then share a group.
+    pub(super) fn with_one_spare(
+        &self,
+        ring: &[NodeId],
+        available: NodeSet,
+    ) -> Option<Vec<NodeId>> {
+        let shared_count = self.shared_count(ring);
+        if shared_count == 0 || self.loss_policy == LossPolicy::Wait {
+            return None;
+        }
+        let working: NodeSet = ring.iter().copied().collect();
+        let required = self.table.required_nodes(self.overlap);
+        let mut spares: Vec<_> = available.difference(working).iter().collect();
+        spares.sort_by_key(|node| self.suspicions[*node]);
+        for spare in spares {
+            for (index, node) in ring.iter().enumerate() {
+                let has_mate = self.share_group(*node, ring[(index + 1) % ring.len()]);
+                let is_last_required =
+                    required.contains(*node) && required.intersection(working).len() == 1;
+                if !has_mate || is_last_required || self.share_group(*node, spare) {
+                    continue;
+                }
+                let mut changed = ring.to_vec();
+                changed[index] = spare;
+                self.separate_groups(&mut changed);
+                if self.shared_count(&changed) < shared_count {
+                    return Some(changed);
+                }
+            }
+        }
+        None
     }
 
     fn share_group(&self, one: NodeId, other: NodeId) -> bool {

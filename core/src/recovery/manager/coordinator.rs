@@ -8,9 +8,10 @@
 use super::Manager;
 use super::conflicts::{Selection, Suspicion, add_points};
 use super::growth::Growth;
+use super::separation::Separation;
 use crate::recovery::epochs::{Accusation, Command, Epochs, RequiredOverlap};
 use crate::recovery::id::{Epoch, NodeLife, Rank};
-use crate::recovery::rules::Rules;
+use crate::recovery::rules::{ManagerRules, Rules};
 use crate::recovery::{Config, Cx, LossPolicy};
 use crate::{Deadline, LocalTime, NodeId, NodeMap, NodeSet};
 use alloc::boxed::Box;
@@ -20,8 +21,8 @@ use alloc::vec::Vec;
 pub(super) struct Coordinator {
     /// The epoch that the following fields describe. `None` while this node does not direct.
     epoch: Option<Epoch>,
-    /// The time until which the epoch must run.
-    must_run_by: Deadline,
+    /// The time at which this node began to direct the epoch.
+    began_at: LocalTime,
     /// The time at which the next epoch is formed, after a fault.
     next_epoch_at: Option<Deadline>,
     /// The number of attempts to form the next epoch. The requests to the log choose different ways to its leader.
@@ -31,9 +32,27 @@ pub(super) struct Coordinator {
     /// The recent conflicts and crashes of each node.
     suspicions: NodeMap<Suspicion>,
     /// The conflicts of this epoch, and of earlier ones that failed, for nodes that have not worked together since.
-    /// Each has the last epoch in which it was seen. A conflict ends when one of its nodes restarts.
-    conflicts: Vec<((NodeLife, NodeLife), Epoch)>,
+    /// A conflict ends when one of its nodes restarts.
+    conflicts: Vec<Conflict>,
     growth: Growth,
+    separation: Separation,
+}
+
+/// Two nodes that could not work together.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Conflict {
+    lives: (NodeLife, NodeLife),
+    /// The last epoch in which the conflict was seen, and the time of that.
+    epoch: Epoch,
+    seen_at: LocalTime,
+    /// True if one node got no heartbeats from the other.
+    is_of_silence: bool,
+}
+
+impl Conflict {
+    const fn nodes(&self) -> (NodeId, NodeId) {
+        (self.lives.0.node, self.lives.1.node)
+    }
 }
 
 /// The number of epochs for which a conflict is remembered, for each node. An epoch reveals few conflicts. If some
@@ -46,19 +65,20 @@ impl Coordinator {
         let suspicions = NodeMap::new(node_count, |_| Suspicion::default());
         Self {
             epoch: None,
-            must_run_by: Deadline::PASSED,
+            began_at: LocalTime::default(),
             next_epoch_at: None,
             request_count: 0,
             has_updated_suspicions: false,
             suspicions,
             conflicts: Vec::new(),
             growth: Growth::default(),
+            separation: Separation::default(),
         }
     }
 
-    fn on_epoch(&mut self, epoch: Epoch, must_run_by: Deadline) {
+    fn on_epoch(&mut self, epoch: Epoch, now: LocalTime) {
         self.epoch = Some(epoch);
-        self.must_run_by = must_run_by;
+        self.began_at = now;
         self.request_count = 0;
         self.next_epoch_at = None;
         self.has_updated_suspicions = false;
@@ -73,7 +93,8 @@ impl Coordinator {
         &mut self,
         table: &Epochs,
         conflicts: &[(NodeId, NodeId)],
-        remembers: bool,
+        rules: &impl ManagerRules,
+        now: LocalTime,
     ) {
         if !self.has_updated_suspicions {
             self.has_updated_suspicions = true;
@@ -83,21 +104,31 @@ impl Coordinator {
             let node_count = self.suspicions.iter().count() as u64;
             let members = table.roster.nodes();
             let oldest = table.current().0.saturating_sub(REMEMBERED_EPOCHS * node_count);
-            self.conflicts.retain(|((one, other), epoch)| {
-                let have_met = members.contains(one.node) && members.contains(other.node);
-                remembers && !table.runs && !have_met && epoch.0 >= oldest
+            let remembers = rules.remembers_conflicts();
+            self.conflicts.retain(|conflict| {
+                let (one, other) = conflict.nodes();
+                let have_met = members.contains(one) && members.contains(other);
+                remembers
+                    && !table.runs
+                    && !have_met
+                    && !rules.forgets_conflict(conflict.epoch.0 < oldest)
             });
             add_points(&mut self.suspicions, conflicts);
         }
         let is_alive = |life: &NodeLife| table.latest_life(life.node) == Some(*life);
-        self.conflicts.retain(|((one, other), _)| is_alive(one) && is_alive(other));
+        self.conflicts
+            .retain(|Conflict { lives: (one, other), .. }| is_alive(one) && is_alive(other));
         let lives = |(one, other): &(NodeId, NodeId)| {
             table.latest_life(*one).zip(table.latest_life(*other))
         };
-        for conflict in conflicts.iter().filter_map(lives) {
-            match self.conflicts.iter_mut().find(|(known, _)| *known == conflict) {
-                Some((_, epoch)) => *epoch = table.current(),
-                None => self.conflicts.push((conflict, table.current())),
+        // Only accusations of silence and of failed processes have no progress.
+        let has_silence = table.blames.values().any(|accusation| accusation.progress == 0);
+        for lives in conflicts.iter().filter_map(lives) {
+            let is_of_silence = has_silence && lives.0 != lives.1;
+            let seen = Conflict { lives, epoch: table.current(), seen_at: now, is_of_silence };
+            match self.conflicts.iter_mut().find(|known| known.lives == lives) {
+                Some(known) => *known = seen,
+                None => self.conflicts.push(seen),
             }
         }
     }
@@ -120,21 +151,23 @@ impl Manager {
         if !self.directs(config, now) {
             self.coordinator.epoch = None;
             self.coordinator.growth = Growth::default();
+            self.coordinator.separation = Separation::default();
             return;
         }
         let settings = config.settings();
         if self.coordinator.epoch != Some(self.table.current()) {
-            let must_run_by = Deadline::after(now, self.recovery_time(config));
-            self.coordinator.on_epoch(self.table.current(), must_run_by);
+            self.coordinator.on_epoch(self.table.current(), now);
         }
         let available = self.available_nodes(config, now);
-        let has_timed_out = self.coordinator.must_run_by.is_passed(now);
+        let has_timed_out = !self.table.runs
+            && now.since(self.coordinator.began_at) >= self.recovery_time(config, now);
         let loss_policy = config.rules.loss_policy(config.loss_policy());
         let may_grow = loss_policy == LossPolicy::Shrink
             && self.coordinator.growth.is_due(settings, &self.table, available, now);
         let may_grow = config.rules.grows(may_grow);
+        let may_improve = self.may_separate(config, loss_policy, available, now) || may_grow;
         let needs_spares = config.rules.needs_spares(self.table.runs);
-        if !needs_new_epoch(&self.table, available, needs_spares, has_timed_out) && !may_grow {
+        if !needs_new_epoch(&self.table, available, needs_spares, has_timed_out) && !may_improve {
             self.coordinator.next_epoch_at = None;
             return;
         }
@@ -148,12 +181,11 @@ impl Manager {
             return;
         }
         let conflicts = find_conflicts(&self.table);
-        let remembers = config.rules.remembers_conflicts();
-        self.coordinator.update_suspicions(&self.table, &conflicts, remembers);
+        self.coordinator.update_suspicions(&self.table, &conflicts, &config.rules, now);
+        self.forget_ended_silences(config, now);
         let rank_count = usize::from(settings.ranks);
         let overlap = required_overlap(config, loss_policy);
-        let conflicts = self.coordinator.conflicts.iter();
-        let conflicts: Vec<_> = conflicts.map(|((one, other), _)| (one.node, other.node)).collect();
+        let conflicts: Vec<_> = self.coordinator.conflicts.iter().map(Conflict::nodes).collect();
         let selection = Selection {
             table: &self.table,
             rank_count,
@@ -170,6 +202,61 @@ impl Manager {
             Command::Form { after, ranks, spares, link: overlap }
         });
         self.request_epoch(config, form, now, cx);
+    }
+
+    /// Returns true if spares should now take over ranks, because two copies of a checkpoint are in one group.
+    fn may_separate<R: Rules>(
+        &mut self,
+        config: &Config<R>,
+        loss_policy: LossPolicy,
+        available: NodeSet,
+        now: LocalTime,
+    ) -> bool {
+        if config.groups().is_empty() {
+            return false;
+        }
+        let ring: Vec<_> = self.table.roster.ranks.iter().map(|member| member.node).collect();
+        // A job that has shrunk must grow first.
+        let is_shrunk = (self.table.roster.working_nodes().len() as usize) < ring.len();
+        let selection = Selection {
+            table: &self.table,
+            rank_count: ring.len(),
+            loss_policy,
+            overlap: required_overlap(config, loss_policy),
+            conflicts: &[],
+            suspicions: &self.coordinator.suspicions,
+            groups: config.groups(),
+        };
+        let is_separated = selection.shared_count(&ring) == 0;
+        let can_improve = || !is_shrunk && selection.with_one_spare(&ring, available).is_some();
+        let is_due = self.coordinator.separation.is_due(
+            config.settings(),
+            &self.table,
+            is_separated,
+            can_improve,
+            now,
+        );
+        config.rules.separates_copies(is_due)
+    }
+
+    /// Forgets the conflicts of nodes that once missed each other's heartbeats, and hear each other now. Such a conflict lasts as
+    /// long as an epoch may need to run, in case the link fails again.
+    fn forget_ended_silences<R: Rules>(&mut self, config: &Config<R>, now: LocalTime) {
+        let heard = self.heard_nodes(now);
+        let hears = |listener: NodeId, node: NodeId| {
+            if listener == config.me() {
+                heard.contains(node)
+            } else {
+                heard.contains(listener) && self.peers[listener].hears.contains(node)
+            }
+        };
+        self.coordinator.conflicts.retain(|conflict| {
+            let (one, other) = conflict.nodes();
+            let is_old = now.since(conflict.seen_at) >= config.settings().recovery;
+            let has_ended =
+                conflict.is_of_silence && is_old && hears(one, other) && hears(other, one);
+            !config.rules.forgets_conflict(has_ended)
+        });
     }
 
     /// Asks the log to form an epoch. `form` is `None` if the job must wait for nodes. Another director may hear more
@@ -254,9 +341,15 @@ fn needs_new_epoch(
 /// accusation.
 ///
 /// If the epoch did not run in time and no member accused another, the ranks that are not ready are at fault. If
-/// checkpoints are missing, no rank is.
+/// checkpoints are missing, or a member has restarted, no other rank is.
 fn find_conflicts(table: &Epochs) -> Vec<(NodeId, NodeId)> {
+    let restarted =
+        table.roster.members().filter(|member| table.latest_life(member.node) != Some(*member));
+    let restarted: NodeSet = restarted.map(|member| member.node).collect();
     if table.blames.is_empty() && !table.runs {
+        if !restarted.is_empty() {
+            return restarted.iter().map(|node| (node, node)).collect();
+        }
         let ranks = Rank::all(table.roster.ranks.len());
         let slow_ranks =
             ranks.filter(|rank| table.lacks.is_empty() && !table.ready.contains_key(rank));
@@ -271,9 +364,6 @@ fn find_conflicts(table: &Epochs) -> Vec<(NodeId, NodeId)> {
         let itself = if accused.is_empty() { Some(*accuser) } else { None };
         accused.iter().chain(itself).map(|node| (*accuser, node))
     });
-    let restarted =
-        table.roster.members().filter(|member| table.latest_life(member.node) != Some(*member));
-    let restarted: NodeSet = restarted.map(|member| member.node).collect();
     let (explained, mut conflicts): (Vec<_>, Vec<_>) =
         conflicts.partition(|(one, other)| restarted.contains(*one) || restarted.contains(*other));
     let involved: NodeSet = explained.into_iter().flat_map(|(one, other)| [one, other]).collect();
@@ -287,6 +377,7 @@ mod tests {
     use super::super::conflicts::POINTS_PER_CONFLICT;
     use super::*;
     use crate::consensus::App;
+    use crate::recovery::CorrectRules;
     use crate::recovery::job::JobState;
     use crate::starts::StartNumber;
     use alloc::vec;
@@ -393,12 +484,14 @@ mod tests {
         let mut coordinator = Coordinator::new(5);
         accuse(&mut table, 0, 0, &[1]);
         accuse(&mut table, 2, 0, &[1]);
-        coordinator.update_suspicions(&table, &find_conflicts(&table), true);
+        coordinator.update_suspicions(&table, &find_conflicts(&table), &CorrectRules, LocalTime(0));
         assert_eq!(coordinator.conflicts.len(), 2);
         let restarted = NodeLife { node: NodeId(1), start: StartNumber(2) };
         table.apply(&Command::Join(restarted));
-        coordinator.update_suspicions(&table, &find_conflicts(&table), true);
-        assert_eq!(coordinator.conflicts, [((restarted, restarted), Epoch(1))]);
+        coordinator.update_suspicions(&table, &find_conflicts(&table), &CorrectRules, LocalTime(0));
+        let conflicts =
+            coordinator.conflicts.iter().map(|conflict| (conflict.lives, conflict.epoch));
+        assert_eq!(Vec::from_iter(conflicts), [((restarted, restarted), Epoch(1))]);
     }
 
     #[test]

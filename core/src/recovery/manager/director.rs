@@ -145,8 +145,9 @@ impl Manager {
         let is_stuck = self.term(now).is_some() && is_waiting && self.stuck.0 == changes;
         self.stuck = (changes, if is_stuck { self.stuck.1.saturating_add(1) } else { 0 });
         let Settings { beat, patience, .. } = *config.settings();
-        if self.stuck.1 >= MAX_STUCK_BEATS.saturating_mul(self.timeouts.factor())
-            && beat.times(self.stuck.1) >= patience
+        let longest_wait = beat.times(MAX_STUCK_BEATS).max(patience);
+        if is_stuck
+            && beat.times(self.stuck.1) >= longest_wait + self.extra_recovery_time(config, now)
             && config.rules.steps_aside()
             && let (Some(director), Some(roles)) = (&mut self.director, config.roles())
         {

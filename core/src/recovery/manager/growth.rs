@@ -28,7 +28,7 @@ pub(super) struct Growth {
 }
 
 /// The highest number of times that the pause doubles.
-const MAX_DOUBLINGS: u32 = 10;
+pub(super) const MAX_DOUBLINGS: u32 = 10;
 
 impl Growth {
     /// Returns true if the ranks should now be spread over the `available` nodes.

@@ -21,26 +21,28 @@ mod coordinator;
 mod director;
 mod growth;
 mod requests;
+mod separation;
 mod timeouts;
 
 use self::coordinator::Coordinator;
 use self::director::Director;
 pub(super) use self::director::outer_volume;
 use self::timeouts::Timeouts;
+use super::echo::Echo;
 use super::epochs::{Accusation, Command, Epochs};
 use super::id::{Epoch, NodeLife};
 use super::message::{Call, Heartbeat, Message, Notice, Record, Reply, Report, Ticket};
 use super::rules::Rules;
 use super::{
     Config, Cx, FIRST_ROSTER_SLOT, LIBRARY, Log, MANAGER, PROGRAM, PROXY, PeriodicTimer, Recovery,
-    SERVICE_VOLUME, notify, send,
+    SERVICE_VOLUME, is_stalled, notify, send,
 };
 use crate::consensus::Consensus;
 use crate::paxos::Paxos;
 use crate::starts::{StartCounter, StartNumber};
 use crate::{
     Deadline, DiskImage, DiskOutcome, DiskPlace, Input, Layered, Layers, Life, LocalTime, Machine,
-    NodeId, NodeMap, NodePart, NodeSet, Span,
+    NodeId, NodeMap, NodePart, NodeSet, Span, Volume,
 };
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -87,8 +89,8 @@ pub(super) struct Manager {
     stuck: (u64, u64),
     coordinator: Coordinator,
     timeouts: Timeouts,
-    /// The time at which this service entered its epoch, until that epoch runs.
-    not_running_since: Option<LocalTime>,
+    /// The time of the last regular check.
+    checked_at: LocalTime,
 }
 
 /// The latest information about another service.
@@ -165,8 +167,8 @@ impl Manager {
             failed_request_count: 0,
             stuck: (0, 0),
             coordinator: Coordinator::new(config.settings().nodes),
-            timeouts: Timeouts::default(),
-            not_running_since: None,
+            timeouts: Timeouts::new(config.settings().nodes, now),
+            checked_at: now,
         }
     }
 
@@ -248,7 +250,10 @@ impl Manager {
         cx: &mut Cx<'_, R>,
     ) {
         match message {
-            Message::Beat(heartbeat) => self.on_heartbeat(config, from, heartbeat, cx),
+            Message::Beat(heartbeat) => match Echo::of(&heartbeat) {
+                Some(echo) => self.on_echo(config, from, echo, cx),
+                None => self.on_heartbeat(config, from, heartbeat, cx),
+            },
             Message::Order { command, passed_on: is_forwarded } => {
                 match command {
                     Command::Accuse { epoch, by, blame: accusation } if epoch == self.epoch => {
@@ -288,15 +293,19 @@ impl Manager {
         let now = cx.now();
         let Heartbeat { start, hears, changes, .. } = heartbeat;
         let gap = now.since(self.peers[from].heard_at);
-        // A much longer gap than the timeout was an outage.
-        if start == self.peers[from].start
-            && gap < self.timeouts.suspect(config.settings()).times(2)
-        {
-            self.timeouts.on_heartbeat(config.settings(), gap);
-        } else {
-            self.timeouts.on_node_returned();
+        let settings = config.settings();
+        let all = NodeSet::first(settings.nodes);
+        if start == self.peers[from].start {
+            let is_outage = gap >= self.timeouts.longest_gap(settings, from);
+            for node in config.rules.nodes_with_gap(from, is_outage, all).iter() {
+                self.timeouts.on_heartbeat(settings, node, gap);
+            }
+        } else if start > self.peers[from].start {
+            for node in config.rules.lags_to_forget(from, all).iter() {
+                self.timeouts.forget_lags(node, now);
+            }
         }
-        let dead_from = Deadline::after(now, self.timeouts.suspect(config.settings()));
+        let dead_from = Deadline::after(now, self.timeouts.suspect(settings, from));
         self.peers[from] = Peer { dead_from, heard_at: now, start, hears, changes };
         if heartbeat.leads {
             self.leader = Some(from);
@@ -311,6 +320,42 @@ impl Manager {
         let must_send = self.log.is_some() || !reaches_leader;
         if must_send && heartbeat.changes < self.table.changes {
             send(from, MANAGER, Message::Table(Box::new(self.table.clone())), cx);
+        }
+    }
+
+    fn on_echo<R: Rules>(
+        &mut self,
+        config: &Config<R>,
+        from: NodeId,
+        echo: Echo,
+        cx: &mut Cx<'_, R>,
+    ) {
+        let now = cx.now();
+        match echo {
+            Echo::Request { sent_at } => {
+                send(from, MANAGER, self.timeouts.reply(sent_at, now).to_message(), cx);
+                self.measure_disk(now, cx);
+            }
+            Echo::Reply { own_delay, .. } if from == config.me() => {
+                self.timeouts.on_slow_step(config.settings(), own_delay, now);
+            }
+            Echo::Reply { sent_at, own_delay } => {
+                self.timeouts.on_reply(from, sent_at, own_delay, now)
+            }
+        }
+    }
+
+    fn request_echoes<R: Rules>(&mut self, config: &Config<R>, now: LocalTime, cx: &mut Cx<'_, R>) {
+        for node in config.others() {
+            send(node, MANAGER, Echo::Request { sent_at: now }.to_message(), cx);
+        }
+        self.measure_disk(now, cx);
+    }
+
+    /// The released enum of tickets can gain no variant, so this sync has a ticket that otherwise only proxies use.
+    fn measure_disk<R: Rules>(&mut self, now: LocalTime, cx: &mut Cx<'_, R>) {
+        if self.timeouts.begin_sync(now) {
+            cx.sync(Volume::Local(SERVICE_VOLUME), Layers::Upper(Ticket::Found));
         }
     }
 
@@ -332,8 +377,11 @@ impl Manager {
                 let report = Report { digest: unpublished.or(report.digest), ..*report };
                 let is_new = self.report != report;
                 self.report = report;
+                let now = cx.now();
+                let extra_wait =
+                    report.blame.map_or(Span::ZERO, |_| self.extra_wait_at(config, now));
                 let must_accuse =
-                    self.timeouts.must_accuse(config.settings(), report.blame.is_some(), cx.now());
+                    self.timeouts.must_accuse(report.blame.is_some(), extra_wait, now);
                 match report.blame {
                     Some(accusation) if must_accuse => self.accuse(config, accusation, cx),
                     _ if is_new => self.request_missing_commands(config, cx),
@@ -413,6 +461,7 @@ impl Manager {
                 }
             }
             Ticket::Roster(epoch) if epoch < self.epoch => cx.probe("recovery/stale-roster-sync"),
+            Ticket::Found => self.timeouts.end_sync(config.settings(), cx.now()),
             _ => {}
         }
     }
@@ -421,15 +470,22 @@ impl Manager {
         let now = cx.now();
         if self.timer.is_overdue(now) && config.rules.forgives_after_pause() {
             // While this process was paused, it could not hear the other nodes.
-            let dead_from = Deadline::after(now, self.timeouts.suspect(config.settings()));
-            for (_, peer) in self.peers.iter_mut() {
-                peer.dead_from = dead_from;
+            for (node, peer) in self.peers.iter_mut() {
+                peer.dead_from =
+                    Deadline::after(now, self.timeouts.suspect(config.settings(), node));
             }
+            // A node must not hear itself, or in a full cluster its heartbeat would look like an echo.
+            self.peers[config.me()] = Peer::default();
+            self.timeouts.on_resumed(now);
         } else {
             self.accuse_silent_members(config, now, cx);
         }
         self.timer = PeriodicTimer::arm(config, now, cx);
-        self.timeouts.end_beat();
+        self.checked_at = now;
+        let is_stalled = is_stalled(self.table.current(), self.table.stable.state.epoch);
+        if self.timeouts.end_beat(config.settings(), self.needed_nodes(config), is_stalled, now) {
+            self.request_echoes(config, now, cx);
+        }
         self.request_missing_commands(config, cx);
         self.form_epoch_if_needed(config, now, cx);
         self.step_aside_if_stuck(config, now, cx);
@@ -519,7 +575,7 @@ impl Manager {
             return;
         }
         self.handled_changes = self.table.changes;
-        self.timeouts.on_stable_step(config.settings(), self.table.stable.state.step);
+        self.timeouts.on_stable_step(self.table.stable.state.step);
         if self.table.current() > self.epoch {
             let report = self.report;
             self.enter_epoch(config, cx);
@@ -529,18 +585,13 @@ impl Manager {
         } else if !self.table.blames.is_empty() {
             self.leave_epoch(config, cx);
         }
-        if self.table.runs {
-            self.not_running_since = None;
-        }
         self.announce_run(config, cx);
     }
 
     /// Enters a new epoch. Any earlier work on this node ends, even if the node is no member of the new epoch.
     fn enter_epoch<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
         let previous = Epoch(self.table.current().0 - 1);
-        let now = cx.now();
-        self.timeouts.end_epoch(self.nodes_that_timed_out(config, now));
-        self.not_running_since = Some(now);
+        self.timeouts.end_epoch();
         self.epoch = self.table.current();
         self.report = Report::default();
         self.accusation = None;
@@ -553,29 +604,42 @@ impl Manager {
         self.stage = if is_member { ending } else { Stage::NotMember };
     }
 
-    /// Returns the nodes for which the epoch that has just ended has waited in vain. Silent nodes do not count.
-    fn nodes_that_timed_out<R>(&self, config: &Config<R>, now: LocalTime) -> NodeSet {
-        let is_too_long = |since| now.since(since) >= self.recovery_time(config);
-        match self.accusation {
-            // Accusations of silence and of failed processes have no progress.
-            Some((_, Accusation { progress: 0, .. })) => NodeSet::EMPTY,
-            Some((_, Accusation { on, .. })) => on,
-            // The epoch did not run in time, and nothing shows which node is to blame.
-            None if self.not_running_since.is_some_and(is_too_long) => self.table.roster.nodes(),
-            None => NodeSet::EMPTY,
+    /// Returns the nodes whose lag can delay the current epoch. Until it runs, it needs its spares and the log too.
+    fn needed_nodes<R>(&self, config: &Config<R>) -> NodeSet {
+        let roster = &self.table.roster;
+        if self.table.runs {
+            roster.working_nodes()
+        } else {
+            roster.nodes().union(NodeSet::first(config.settings().keepers))
         }
     }
 
-    /// Returns the time after which an epoch that does not run is abandoned.
-    fn recovery_time<R>(&self, config: &Config<R>) -> Span {
-        config.settings().recovery.times(self.timeouts.factor())
+    fn wait_factor<R: Rules>(&self, config: &Config<R>) -> u64 {
+        let epochs_since_progress =
+            self.table.current().0.saturating_sub(self.table.stable.state.epoch.0);
+        config.rules.wait_factor(epochs_since_progress.saturating_sub(1))
     }
 
-    /// Returns the time by which this service has lengthened its timeouts for one epoch.
-    pub(super) fn extra_wait<R>(&self, config: &Config<R>) -> Span {
-        let settings = config.settings();
-        let of_silence = self.timeouts.suspect(settings) - settings.suspect;
-        of_silence.max(self.recovery_time(config) - settings.recovery)
+    /// Returns the time by which the log and a new epoch may be slower than the settings assume.
+    fn extra_recovery_time<R>(&self, config: &Config<R>, now: LocalTime) -> Span {
+        let keepers = NodeSet::first(config.settings().keepers);
+        self.timeouts.extra_recovery_time(self.needed_nodes(config).union(keepers), now)
+    }
+
+    /// Returns the time after which an epoch that does not run is abandoned.
+    fn recovery_time<R: Rules>(&self, config: &Config<R>, now: LocalTime) -> Span {
+        config.settings().recovery.times(self.wait_factor(config))
+            + self.extra_recovery_time(config, now)
+    }
+
+    /// Returns the time for which this service holds back an accusation of its proxy.
+    fn extra_wait_at<R: Rules>(&self, config: &Config<R>, now: LocalTime) -> Span {
+        config.settings().patience.times(self.wait_factor(config) - 1)
+            + self.timeouts.extra_wait(self.needed_nodes(config), now)
+    }
+
+    pub(super) fn extra_wait<R: Rules>(&self, config: &Config<R>) -> Span {
+        self.extra_wait_at(config, self.checked_at)
     }
 
     /// Tells the proxy that the epoch runs, and which checkpoints are still needed.

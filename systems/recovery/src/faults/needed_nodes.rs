@@ -77,16 +77,18 @@ pub(crate) fn healable_nodes(
     needs.exactly(healed)
 }
 
-/// Returns a set of nodes that are up, are connected to each other and can go on with the job, if there is one.
+/// Returns a set of nodes that are up, are connected to each other and can go on with the job, if there is one. It has none of the
+/// `unsteady` nodes.
 ///
 /// This function trusts the services' tables of epochs. If a bug makes them wrong, the result may be wrong too.
 pub(crate) fn serving_nodes(
     settings: &RecoverySettings,
     scenario: &Scenario,
+    unsteady: NodeSet,
     view: View<'_, Process>,
 ) -> SufficientSets {
     let needs = Needs::new(settings, scenario, view);
-    let sets = connected_sets(needs.usable, view).into_iter();
+    let sets = connected_sets(needs.usable.difference(unsteady), view).into_iter();
     sets.map(|members| needs.exactly(members)).max_by_key(|set| set.at_least).unwrap_or(NO_SET)
 }
 

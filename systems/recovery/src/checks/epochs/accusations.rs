@@ -9,11 +9,13 @@
 use super::agreed_epochs::AgreedEpochs;
 use super::lost_messages::LostMessages;
 use super::recent_faults::RecentFaults;
+use super::separation::{groups_of, may_improve};
 use crate::checks::evidence::{KEPT_EPOCHS, forget_earliest, sent_message, sent_notice};
 use crate::process::Process;
 use crate::properties::{FS16, FS27, FS28};
-use crate::settings::RecoverySettings;
+use crate::settings::{OnLoss, RecoverySettings};
 use interregnum_core::consensus::LogEntry;
+use interregnum_core::internal::Echo;
 use interregnum_core::paxos;
 use interregnum_core::paxos::{Body::Accept, Record::Accepted};
 use interregnum_core::recovery::{
@@ -28,6 +30,8 @@ use litemap::LiteMap;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct AccusationCheck {
     keepers: NodeSet,
+    /// The groups from which the director may move ranks away.
+    groups: Vec<NodeSet>,
     checkpoint_interval: u64,
     /// The longest time from a fault to the accusation that it causes.
     window: Span,
@@ -67,6 +71,7 @@ impl AccusationCheck {
     pub(crate) fn new(settings: &RecoverySettings, scenario: &Scenario) -> Self {
         Self {
             keepers: NodeSet::first(settings.keeper_count(scenario)),
+            groups: if settings.on_loss == OnLoss::Wait { Vec::new() } else { groups_of(scenario) },
             checkpoint_interval: settings.checkpoint_every.max(1),
             window: settings.longest_until_accused(scenario),
             lost_messages: LostMessages::new(settings, scenario),
@@ -209,6 +214,7 @@ impl AccusationCheck {
             || has_lost_member
             || is_slowed && !knows_run
             || table.runs && working.iter().count() < roster.ranks.len()
+            || table.runs && may_improve(roster, &self.groups, view.nodes())
             || self.faults.has_service_changed(director, self.window_before(now));
         judge.exercised(&FS28);
         (!has_cause).then(|| {
@@ -240,7 +246,9 @@ impl AccusationCheck {
                     current.runs_since.remove(&process.node);
                 }
             }
-            Event::Sent { from, message: Layers::Upper(Message::Beat(beat)), .. } => {
+            Event::Sent { from, message: Layers::Upper(Message::Beat(beat)), .. }
+                if Echo::of(beat).is_none() =>
+            {
                 self.starts.insert(from.node, beat.start);
             }
             Event::Sent {

@@ -10,7 +10,7 @@ use interregnum_core::recovery::{Epoch, Message, Record, Roster};
 use interregnum_sim::prelude::*;
 
 /// The highest number of times that the pause before the job grows may double.
-const MAX_DOUBLINGS: u64 = 10;
+pub(crate) const MAX_DOUBLINGS: u64 = 10;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct GrowthCheck {

@@ -6,6 +6,7 @@
 use crate::checks::evidence::sent_message;
 use crate::process::Process;
 use crate::settings::RecoverySettings;
+use interregnum_core::internal::Echo;
 use interregnum_core::recovery::{Epoch, LIBRARY, Message, Settings};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
@@ -69,7 +70,7 @@ impl LostMessages {
                 at: now,
                 from: from.node,
                 to: to.node,
-                is_heartbeat: matches!(message, Layers::Upper(Message::Beat(_))),
+                is_heartbeat: matches!(message, Layers::Upper(Message::Beat(beat)) if Echo::of(beat).is_none()),
                 is_of_job: to.part == LIBRARY,
                 working_epochs: [from.node, to.node].map(working_epoch),
             });

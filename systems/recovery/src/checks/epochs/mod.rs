@@ -9,12 +9,16 @@
 //! | `directors` | checks that only the elected director forms epochs: FS25 |
 //! | `assignments` | checks that the ranks of lost nodes go where the settings say: FS26 |
 //! | `growth` | checks that a job that has shrunk uses all healed nodes again: FL2 |
+//! | `detection` | checks that the crash of a working node is noticed in time: FL3 |
+//! | `separation` | checks that the copies of a checkpoint return to different groups: FL4 |
 
 pub(crate) mod accusations;
 mod agreed_epochs;
 pub(crate) mod assignments;
+pub(crate) mod detection;
 pub(crate) mod directors;
 pub(crate) mod growth;
 mod lost_messages;
 mod recent_faults;
 pub(crate) mod reports;
+pub(crate) mod separation;
