@@ -233,7 +233,7 @@ fn a_failover_takes_at_most_three_times_as_long_as_in_a_fresh_cluster() {
 #[test]
 fn random_faults_end_with_a_probe_that_finds_a_slow_failover() {
     let failing_seeds = |defect| {
-        let fields = json!({ "chaos": { "for": "5s" } });
+        let fields = json!({ "chaos": { "for": "5s", "settings": "drawn" } });
         let failures = (0..200).filter_map(|seed| {
             run(Trio { defect, recovers_fully: true }, fields.clone(), seed).violation
         });

@@ -542,11 +542,10 @@ impl<'r, S: System> Run<'r, S> {
         let now = self.timeline.time();
         let observers = &mut self.timeline.observers;
         let Setup { scenario, settings, load, mutant } = *self.setup;
-        // The processes of tokio and of real programs belong to their run, so no other run can be made in between.
         let is_comparable = self.calm_since.is_some()
             && observers.is_judging()
             && scenario.node_settings.is_empty()
-            && self.system.operating_system().is_none();
+            && self.profile.nests_runs;
         if !is_comparable {
             return;
         }

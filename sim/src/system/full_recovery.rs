@@ -7,6 +7,7 @@ use interregnum_core::Span;
 /// 1. A healthy core serves, whatever happens to the other nodes. Duplicates and a small loss of messages are no excuse.
 /// 2. The time limit follows from the scenario. A machine cannot lengthen it.
 /// 3. Some time after its faults, the cluster is as good as a fresh one: in its rate of service, and in one further failover.
+///    Only state machines and modules are compared in this way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FullRecovery {

@@ -42,6 +42,8 @@ pub struct Profile {
     pub reads_host_files: bool,
     /// True if runs are cheap enough to compute the odds of a failure, and to find a passing neighbour of each failed run.
     pub affords_further_runs: bool,
+    /// True if a whole run can be made in the middle of another one. Tokio programs and real programs have state outside their run.
+    pub nests_runs: bool,
     /// The odds of random faults.
     pub plan: PlanOdds,
     /// The phases and budgets of a reduction.
@@ -158,6 +160,7 @@ impl Profile {
         saves_evidence: false,
         reads_host_files: false,
         affords_further_runs: true,
+        nests_runs: true,
         plan: PlanOdds {
             composes_episodes: false,
             background_percent: 100,
@@ -197,6 +200,7 @@ impl Profile {
 
     /// Tokio programs, also beside state machines.
     pub const TOKIO: Self = Self {
+        nests_runs: false,
         tries_wall_clocks: false,
         reduction: ReductionRules {
             opening: Opening::CutEnds,
@@ -231,6 +235,7 @@ impl Profile {
         saves_evidence: true,
         reads_host_files: true,
         affords_further_runs: false,
+        nests_runs: false,
         plan: PlanOdds {
             composes_episodes: true,
             // TCP turns lost and held packets into long silences.
