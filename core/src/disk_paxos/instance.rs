@@ -26,6 +26,9 @@ pub(super) struct Instance<V> {
     /// The timeout after which they were last asked again. It has no effect in a search.
     #[stable_hash(skip)]
     expired_timeout: Span,
+    /// The longest time that the present wait after a higher ballot may take. It has no effect in a search.
+    #[stable_hash(skip)]
+    longest_backoff: Span,
 }
 
 impl<V: OpaqueValue> Instance<V> {
@@ -39,6 +42,7 @@ impl<V: OpaqueValue> Instance<V> {
             exchanges: config.disks().map(Exchange::new).collect(),
             retry_count: 0,
             expired_timeout: Span::ZERO,
+            longest_backoff: Span::ZERO,
         }
     }
 
@@ -239,6 +243,7 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
         match instance.phase {
             Phase::Commit if is_complete && Self::has_quorum(config, &instance) => {
                 self.timeouts.on_ballot_end();
+                self.shorten_backoffs(config, cx);
                 self.finish_commit(config, number, instance, cx);
             }
             _ => {
@@ -309,10 +314,24 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
                 exchange.stop();
             }
         }
-        cx.arm(Timer::Try(number), self.timeouts.backoff(config.settings()));
+        let backoff = self.timeouts.backoff(config.settings());
+        instance.longest_backoff = backoff.max;
+        cx.arm(Timer::Try(number), backoff);
         // After a retry, the instance has a longer timeout of its own, so this ballot says nothing about the shorter one.
         if instance.retry_count == 0 {
             self.timeouts.on_ballot_end();
+        }
+    }
+
+    /// Chooses the waits of other instances again if the timeouts have shrunk far. Otherwise an instance would sleep through a wait
+    /// that was meant for slow disks, while later instances are decided quickly.
+    fn shorten_backoffs(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
+        let backoff = self.timeouts.backoff(config.settings());
+        for (number, instance) in self.undecided.iter_mut() {
+            if instance.phase == Phase::Wait && instance.longest_backoff > backoff.max.times(4) {
+                instance.longest_backoff = backoff.max;
+                cx.arm(Timer::Try(*number), backoff);
+            }
         }
     }
 

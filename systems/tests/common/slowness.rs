@@ -191,3 +191,22 @@ fn clients_spread_out_although_their_requests_are_aborted_in_time() {
         assert!(json!(outcome).to_string().contains("constant slowness"));
     }
 }
+
+#[test]
+#[ignore = "needs several seconds"]
+fn an_instance_does_not_sleep_on_after_the_disks_are_fast_again() {
+    // With this seed, one instance gives way while its processor has a long timeout, and later instances make that shrink.
+    let swarm = from_file(include_str!("../../../scenarios/disk-paxos/swarm.json"));
+    let (_, judgement) = judged(&swarm, 0x7d7_bfb7_5eeb_523a);
+    assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+}
+
+#[test]
+#[ignore = "needs several seconds"]
+fn the_grown_timeout_of_a_client_is_no_damage_of_the_cluster() {
+    // With this seed, the only client still waits for a crashed node when the cluster must be as good as a fresh one.
+    let swarm = from_file(include_str!("../../../scenarios/paxos/swarm.json"));
+    let (outcome, judgement) = judged(&swarm, 0x7d7_bfb7_5eeb_4de1);
+    assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+    assert!(json!(outcome).to_string().contains("one further failover"));
+}
