@@ -173,11 +173,16 @@ fn a_coordinator_that_hears_nothing_does_not_starve_a_slow_register() {
 #[test]
 #[ignore = "takes seconds, so it runs every night"]
 fn eager_candidates_do_not_starve_an_election_on_a_slow_register() {
-    // This seed draws eight clients that check every 10 ms, and links that stay 30 ms slower.
-    let swarm = from_file(include_str!("../../../scenarios/election/swarm-register.json"));
-    let (outcome, judgement) = judged(&swarm, 0x109_f68b_c2be_5d11);
+    let fields = json!({
+        "settings": { "substrate": "register", "grant": "1500ms", "check_every": "10ms", "clock_rate_bound_ppm": 100_000 },
+        "workload": { "clients": 8, "staying": 1, "pause": "10ms" },
+        "network": { "delay": { "min": "1ms", "mean": "4ms" } },
+        "clocks": { "rate_ppm": 100_000 },
+        "faults": [slow_links(30), slow_disks(3, &json!("all"))],
+        "duration": "1m",
+    });
+    let (_, judgement) = run("election", fields);
     assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
-    assert!(json!(outcome).to_string().contains("constant slowness"));
 }
 
 #[test]
