@@ -68,5 +68,4 @@ pub use replay::{ReplayedProcess, replay};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::folder::fill_empty_slots;
-    pub use crate::replay::replay_with_bug;
 }

@@ -35,19 +35,6 @@ pub fn replay(
     processes: &[ReplayedProcess],
     observe: &mut dyn FnMut(ProcessId, LocalTime, &EncodedMachine),
 ) -> Result<Vec<Recording>, Error> {
-    replay_with_bug(processes, None, observe)
-}
-
-/// Like [`replay`], for machines that find this bug planted.
-///
-/// # Errors
-/// If a process has received something that was never sent.
-#[doc(hidden)]
-pub fn replay_with_bug(
-    processes: &[ReplayedProcess],
-    planted_bug: Option<&'static str>,
-    observe: &mut dyn FnMut(ProcessId, LocalTime, &EncodedMachine),
-) -> Result<Vec<Recording>, Error> {
     let mut recordings: Vec<_> = processes.iter().map(|each| each.recording.clone()).collect();
     let mut inputs = Vec::new();
     for (index, recording) in recordings.iter_mut().enumerate() {
@@ -55,8 +42,7 @@ pub fn replay_with_bug(
     }
     // The sort is stable, so the inputs of one process stay in order.
     inputs.sort_by_key(|(_, input)| input.at);
-    let mut executions: Vec<_> =
-        processes.iter().map(|it| Execution::new(it, planted_bug)).collect();
+    let mut executions: Vec<_> = processes.iter().map(Execution::new).collect();
     let mut sent = Sent::default();
     for (index, input) in inputs {
         let execution = &mut executions[index];
@@ -129,7 +115,6 @@ impl DiskChanges {
 
 struct Execution<'p> {
     process: &'p ReplayedProcess,
-    planted_bug: Option<&'static str>,
     running: Option<(EncodedMachine, StepHost)>,
     disk: DiskChanges,
     /// The ticket and the outcome of each read and sync of the present life.
@@ -137,12 +122,12 @@ struct Execution<'p> {
 }
 
 impl<'p> Execution<'p> {
-    fn new(process: &'p ReplayedProcess, planted_bug: Option<&'static str>) -> Self {
+    fn new(process: &'p ReplayedProcess) -> Self {
         let mut disk = DiskChanges::default();
         for (place, record) in &process.records {
             disk.add(place.volume, DiskChange::Write(place.slot, record.clone()));
         }
-        Self { process, planted_bug, running: None, disk, completions: Vec::new() }
+        Self { process, running: None, disk, completions: Vec::new() }
     }
 
     /// Executes one input and updates its checksum. Returns `None` if the input has no cause.
@@ -157,7 +142,6 @@ impl<'p> Execution<'p> {
         let input = match &mut recorded.input {
             RecordedInput::Start { life, picks, wall, durable } => {
                 let mut host = StepHost::new(recorded.at, *wall, *picks, *life);
-                host.planted_bug = self.planted_bug;
                 let image = self.disk.restart(durable);
                 let machine =
                     EncodedMachine::boot(config, &image, &mut Context::new(id, &mut host));

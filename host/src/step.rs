@@ -34,21 +34,12 @@ pub(crate) struct StepHost {
     rng: ProcessRng,
     pub(crate) life: Life,
     pub(crate) effects: Vec<Effect<EncodedMachine>>,
-    /// Only a replay plants a bug, to behave like an earlier release.
-    pub(crate) planted_bug: Option<&'static str>,
 }
 
 impl StepHost {
     /// `picks` is the seed of the machine's random numbers.
     pub(crate) const fn new(now: LocalTime, wall_offset: i64, picks: u64, life: Life) -> Self {
-        Self {
-            now,
-            wall_offset,
-            rng: ProcessRng::new(picks),
-            life,
-            effects: Vec::new(),
-            planted_bug: None,
-        }
+        Self { now, wall_offset, rng: ProcessRng::new(picks), life, effects: Vec::new() }
     }
 }
 
@@ -67,10 +58,6 @@ impl Host<EncodedMachine> for StepHost {
 
     fn life(&mut self) -> Life {
         self.life
-    }
-
-    fn has_bug(&mut self, name: &'static str) -> bool {
-        self.planted_bug == Some(name)
     }
 
     fn emit(&mut self, effect: Effect<EncodedMachine>) {

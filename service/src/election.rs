@@ -2,6 +2,7 @@
 
 use interregnum_core::consensus::{ClientId, RequestId};
 use interregnum_core::encoded::{EncodedMachineConfig, encode, encode_records};
+use interregnum_core::internal::Adaptation;
 use interregnum_core::leadership::{
     self, ChangingLog, Config, CorrectRules, Epoch, LeadershipProcess, ProcessLayout, RoleKey,
     RoleName, Terms,
@@ -35,6 +36,7 @@ pub(crate) struct Election {
     pub(crate) node_count: u8,
     pub(crate) term: Span,
     pub(crate) snapshot_interval: u64,
+    pub(crate) adaptation: Adaptation,
 }
 
 /// Returns the time between two renewals of a session.
@@ -93,7 +95,13 @@ pub(crate) fn encode_stop(stop: eras::Stop) -> Vec<u8> {
 
 impl Election {
     pub(crate) fn new(node: NodeId, node_count: u8, term: Span) -> Self {
-        Self { node, node_count, term, snapshot_interval: snapshot_interval(term) }
+        Self {
+            node,
+            node_count,
+            term,
+            snapshot_interval: snapshot_interval(term),
+            adaptation: Adaptation::Full,
+        }
     }
 
     fn config(self) -> Config<CorrectRules> {
@@ -109,7 +117,10 @@ impl Election {
         let log = paxos::Config::new(paxos::CorrectRules, NodeId(0), settings);
         Config {
             rules: CorrectRules,
-            log: log.expect("the nodes and the term were checked").for_node(self.node),
+            log: log
+                .expect("the nodes and the term were checked")
+                .for_node(self.node)
+                .with_adaptation(self.adaptation),
             terms: Terms { session: self.term, rate: CLOCK_ERROR, beat: beat(self.term) },
             form: ProcessLayout::Processes,
             homes: None,

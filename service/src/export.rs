@@ -13,13 +13,12 @@ use crate::program_file::ProgramFile;
 use crate::roster::{KnownNode, Roster};
 use crate::settings::KEY_FILE;
 use interregnum_core::encoded::{EncodedMachine, decode, encode};
-use interregnum_core::internal::FIXED_TIMING;
+use interregnum_core::internal::Adaptation;
 use interregnum_core::leadership::{Call, Epoch, RoleId, RoleKey, RoleName, STORE};
 use interregnum_core::paxos::eras::{self, DiskNumber, Stop};
 use interregnum_core::recorded::{RecordedInput, Recording, TimedInput};
 use interregnum_core::{CallId, Layers, LocalTime, NodeId, NodePart, ProcessId, Span, paxos};
-use interregnum_host::internal::replay_with_bug;
-use interregnum_host::{Keys, ReplayedProcess, read_recording, write_recording};
+use interregnum_host::{Keys, ReplayedProcess, read_recording, replay, write_recording};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -127,8 +126,7 @@ fn read_recordings(cluster: &Cluster, roster: &Roster) -> Result<Vec<Recording>,
 #[derive(Clone, Copy)]
 struct Behaviour {
     snapshot_interval: u64,
-    /// The planted bug with which the machines behave like those of an earlier release.
-    planted_bug: Option<&'static str>,
+    adaptation: Adaptation,
 }
 
 /// Returns the behaviour with which the processes were recorded, and the leaders of that run. A recording does not say which
@@ -141,13 +139,14 @@ fn verify(
     let present = election::snapshot_interval(cluster.settings.term);
     let oldest = election::MAX_SNAPSHOT_INTERVAL;
     let releases = [
-        (present, None),
-        (oldest, None),
-        (present, Some(FIXED_TIMING)),
-        (oldest, Some(FIXED_TIMING)),
+        (present, Adaptation::Full),
+        (present, Adaptation::KeepsSlowLeader),
+        (oldest, Adaptation::KeepsSlowLeader),
+        (present, Adaptation::Fixed),
+        (oldest, Adaptation::Fixed),
     ];
-    for (snapshot_interval, planted_bug) in releases {
-        let behaviour = Behaviour { snapshot_interval, planted_bug };
+    for (snapshot_interval, adaptation) in releases {
+        let behaviour = Behaviour { snapshot_interval, adaptation };
         let mut leaders = Leaders::default();
         let executed = execute::<RoleName>(
             cluster,
@@ -168,7 +167,7 @@ fn verify(
 
 fn execute<N: RoleKey + Serialize + DeserializeOwned>(
     cluster: &Cluster,
-    Behaviour { snapshot_interval, planted_bug }: Behaviour,
+    Behaviour { snapshot_interval, adaptation }: Behaviour,
     recordings: &[Recording],
     disk_of: &dyn Fn(NodeId) -> DiskNumber,
     observe: &mut dyn FnMut(ProcessId, LocalTime, &EncodedMachine),
@@ -180,6 +179,7 @@ fn execute<N: RoleKey + Serialize + DeserializeOwned>(
             node_count: cluster.founder_count(),
             term: cluster.settings.term,
             snapshot_interval,
+            adaptation,
         };
         let records = if part == NodePart::MAIN {
             election.initial_records::<N>(disk_of(node))
@@ -188,7 +188,7 @@ fn execute<N: RoleKey + Serialize + DeserializeOwned>(
         };
         ReplayedProcess { machine: election.machine::<N>(), records, recording: recording.clone() }
     };
-    Ok(replay_with_bug(&Vec::from_iter(recordings.iter().map(to_process)), planted_bug, observe)?)
+    Ok(replay(&Vec::from_iter(recordings.iter().map(to_process)), observe)?)
 }
 
 /// Returns a call of `regent` with another identifier of its role.
@@ -269,7 +269,7 @@ fn legend(roster: &Roster, roles: &[RoleName]) -> String {
 /// Returns a scenario from which the simulator derives the configuration that [`Election`] has.
 fn scenario(
     (cluster, roster): (&Cluster, &Roster),
-    Behaviour { snapshot_interval, planted_bug }: Behaviour,
+    Behaviour { snapshot_interval, adaptation }: Behaviour,
     recordings: &[Recording],
     roles: &[RoleName],
     summary: &str,
@@ -305,8 +305,8 @@ fn scenario(
         "network": { "delay": longest(500) },
         "disks": { "sync": longest(200) },
     });
-    if let Some(bug) = planted_bug {
-        scenario["mutant"] = json!(format!("leadership/{bug}"));
+    if adaptation != Adaptation::Full {
+        scenario["settings"]["timeouts"] = json!(adaptation.name());
     }
     scenario
 }
@@ -325,7 +325,7 @@ fn write_folder(recordings: &[Recording], scenario: &Value, out: &Path) -> Resul
     let processes = recordings.iter().map(|recording| (recording.process, "127.0.0.1:1"));
     let processes: Vec<_> = processes.collect();
     let settings = json!({
-        "version": 1, "protocol_revision": 2, "cluster": "0", "processes": processes, "record": 0, "seed": "0",
+        "version": 1, "protocol_revision": 3, "cluster": "0", "processes": processes, "record": 0, "seed": "0",
     });
     write_whole(&out.join("scenario.json"), &format!("{scenario:#}\n"), 0o644)?;
     write_whole(&out.join("cluster.json"), &format!("{settings:#}\n"), 0o644)

@@ -6,6 +6,8 @@ pub use crate::campaign::recording::program_evidence::EvidenceRequest;
 pub use crate::cluster::property_time::{ClockReading, PropertyTime};
 pub use crate::cluster::real_programs::NodeAtCalm;
 pub use crate::run::chronicle::{Chronicle, Chronicler, Entry};
+pub use crate::system::choice_setting::ChoiceSetting;
 pub use crate::system::profile::{
     ExplanationLimits, PROGRAMS_SYSTEM, PlanOdds, Profile, ReductionRules,
 };
+pub use crate::system::workload::ResultKind;

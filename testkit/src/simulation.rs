@@ -183,6 +183,8 @@ pub struct Simulation<M: Machine, F = RustTest> {
     pub(crate) client_timeout: Option<Span>,
     /// The property and the limit of [`Self::serves_under_slowness`].
     pub(crate) slow_service: Option<(&'static Property, SlowLimit)>,
+    /// The property and the time of [`Self::recovers_fully`].
+    pub(crate) full_recovery: Option<(&'static Property, Span)>,
     pub(crate) is_refusal: ReplyTest<M>,
     pub(crate) is_uncertain: ReplyTest<M>,
     pub(crate) is_read: fn(&M::Call) -> bool,
@@ -302,6 +304,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
             client_pause: Span::millis(50),
             client_timeout: None,
             slow_service: None,
+            full_recovery: None,
             is_refusal: |_| false,
             is_uncertain: |_| false,
             is_read: |_| false,
@@ -721,6 +724,35 @@ impl<M: Machine> Simulation<M> {
         } else {
             self.clients.as_ref().map_or(0, |(count, _)| *count)
         }
+    }
+}
+
+/// # Full recovery
+impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
+    /// Judges the service of the clients by three stricter rules:
+    ///
+    /// 1. If the same majority has been healthy for this time, a client must have been served, whatever the other nodes do.
+    /// 2. Duplicates are no excuse for an outage, and a small loss of messages only lengthens the limit.
+    /// 3. This long after its faults, the cluster must be nearly as good as a fresh one: in its rate of service, and in a
+    ///    failover of each [role](Self::role).
+    ///
+    /// Some seeds then have long periods without any change. If another property has a longer limit, that is also the limit of
+    /// the first rule.
+    ///
+    /// # Panics
+    /// If it is called twice.
+    #[track_caller]
+    pub fn recovers_fully(mut self, within: Span) -> Self {
+        assert!(self.full_recovery.is_none(), "a test can call `recovers_fully` only once");
+        self.calm_bound = self.calm_bound.max(within);
+        if let Some(property) = F::SERVICE {
+            return Self { full_recovery: Some((property, within)), ..self };
+        }
+        let demand = "during and after the faults";
+        let property = Property::interned(Liveness, "the cluster recovers fully", demand, demand);
+        self.full_recovery = Some((property, within));
+        self.checks.push(Box::new(move |_, _| Box::new(ClientsServed::new(property, within))));
+        self.declare(property)
     }
 }
 

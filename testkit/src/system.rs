@@ -102,7 +102,13 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
     }
 
     fn service(&self) -> Option<&'static Property> {
-        F::SERVICE
+        F::SERVICE.or(self.full_recovery.map(|(property, _)| property))
+    }
+
+    fn recovers_fully(&self, _: &Setup<'_, Self>) -> Option<FullRecovery> {
+        let (_, within) = self.full_recovery?;
+        let roles = &self.resolved().target_words[self.node_kinds.0.len()..];
+        Some(FullRecovery::within(within, roles).with_fixed_settings())
     }
 
     fn slow_service(&self, _: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {
@@ -200,8 +206,20 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
 
     fn serving(&self, setup: &Setup<'_, Self>, view: View<'_, M>) -> SufficientSets {
         let mut sets = self.core(setup, view);
-        if self.conventions.serves_only_with_all_nodes {
-            sets.at_least = sets.among.len();
+        if self.full_recovery.is_none() {
+            if self.conventions.serves_only_with_all_nodes {
+                sets.at_least = sets.among.len();
+            }
+        } else if self.programs.is_none()
+            && let Some(readiness) = self.readiness_in(setup.scenario)
+        {
+            // A node may need a majority of others to become ready. A real program only needs time for its start.
+            for node in readiness.among.iter() {
+                let _time = PropertyTime::begin(node, view);
+                if !view.machine(ProcessId::main(node)).is_some_and(readiness.is_ready) {
+                    sets.among.remove(node);
+                }
+            }
         }
         sets
     }

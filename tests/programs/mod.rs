@@ -5,6 +5,7 @@ mod commands;
 mod episodes;
 mod exemptions;
 mod explanations;
+mod full_recovery;
 mod replicas;
 mod root_folders;
 mod verdicts;

@@ -6,6 +6,7 @@ use crate::habits::Habits;
 use crate::load::{Callers, Kind, Load};
 use crate::protocol::{Reply, Request};
 use crate::transactions::Generator;
+use interregnum_sim::internal::ResultKind;
 use interregnum_sim::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -395,10 +396,17 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
             }
             _ => {}
         }
-        if !reply.is_result_of(request) {
+        if reply.is_result_of(request) {
+            context.report_result(if request.is_read() {
+                ResultKind::Read
+            } else {
+                ResultKind::Update
+            });
+            if is_calm && self.callers.are_local() {
+                self.turn += 1;
+            }
+        } else {
             context.not_served();
-        } else if is_calm && self.callers.are_local() {
-            self.turn += 1;
         }
         if self.latest.get(&client) == Some(&id) {
             let pause = self.pause_after(request, reply, context.now(), context.rng());

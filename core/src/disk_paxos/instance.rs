@@ -29,6 +29,9 @@ pub(super) struct Instance<V> {
     /// The longest time that the present wait after a higher ballot may take. It has no effect in a search.
     #[stable_hash(skip)]
     longest_backoff: Span,
+    /// The number of times that it has given way to a higher ballot. It has no effect in a search.
+    #[stable_hash(skip)]
+    lost_ballot_count: u8,
 }
 
 impl<V: OpaqueValue> Instance<V> {
@@ -43,6 +46,7 @@ impl<V: OpaqueValue> Instance<V> {
             retry_count: 0,
             expired_timeout: Span::ZERO,
             longest_backoff: Span::ZERO,
+            lost_ballot_count: 0,
         }
     }
 
@@ -105,7 +109,15 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
             return self.refresh_latest(config, cx);
         }
         match self.undecided.get_mut(&number) {
-            Some(instance) => instance.own_proposal = proposal,
+            Some(instance) => {
+                instance.own_proposal = proposal;
+                // The winner may decide long before a wait for slow disks is over.
+                if instance.phase == Phase::Wait
+                    && instance.longest_backoff > config.settings().backoff.max
+                {
+                    self.refresh_latest(config, cx);
+                }
+            }
             None if !self.has_read_latest => {
                 self.deferred_proposal = Some((number, proposal));
                 self.refresh_latest(config, cx);
@@ -314,7 +326,12 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
                 exchange.stop();
             }
         }
-        let backoff = self.timeouts.backoff(config.settings());
+        instance.lost_ballot_count = instance.lost_ballot_count.saturating_add(1);
+        let backoff = self.timeouts.backoff_in_duel(
+            config.settings(),
+            instance.retry_count,
+            instance.lost_ballot_count,
+        );
         instance.longest_backoff = backoff.max;
         cx.arm(Timer::Try(number), backoff);
         // After a retry, the instance has a longer timeout of its own, so this ballot says nothing about the shorter one.

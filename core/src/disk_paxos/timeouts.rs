@@ -8,6 +8,9 @@ use super::{Config, DiskPaxos, Rules, Settings};
 use crate::recent_peak::RecentPeak;
 use crate::{OpaqueValue, Span, Window};
 
+/// The ballots that an instance may lose before its backoff grows.
+const BALLOTS_BEFORE_DUEL: u8 = 3;
+
 /// The timeout that slow disks have recently needed, in nanoseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Timeouts(RecentPeak<2>);
@@ -22,6 +25,23 @@ impl Timeouts {
     pub(super) fn backoff(&self, settings: &Settings) -> Window {
         let room = Span::nanos(self.0.get()).times(settings.processors.into());
         Window { max: settings.backoff.max.max(room), ..settings.backoff }
+    }
+
+    /// Like [`Self::backoff`], for an instance that has retried and lost ballots. Its retries have made its timeout so long that
+    /// no answer is late, even from slow disks. So each further lost ballot doubles the wait, until it has room for that timeout.
+    pub(super) fn backoff_in_duel(
+        &self,
+        settings: &Settings,
+        retry_count: u8,
+        lost_ballot_count: u8,
+    ) -> Window {
+        let backoff = self.backoff(settings);
+        if retry_count == 0 {
+            return backoff;
+        }
+        let doublings = lost_ballot_count.saturating_sub(BALLOTS_BEFORE_DUEL).min(16);
+        let room = settings.answer_timeout(retry_count).times(settings.processors.into());
+        Window { max: backoff.max.times(1 << doublings).min(room).max(backoff.max), ..backoff }
     }
 
     pub(super) fn on_late_answer(&mut self, timeout: Span) {

@@ -1,6 +1,7 @@
 //! The configuration of a node, validated once.
 
 use super::message::ClusterId;
+use crate::internal::Adaptation;
 use crate::{Fingerprint, NodeId, NodeSet, Ppm, ProcessId, Span, StableHash, Window};
 use core::fmt;
 
@@ -91,6 +92,8 @@ pub struct Config<R> {
     pub(super) expects_stops: bool,
     #[stable_hash(skip)]
     pub(super) is_searched: bool,
+    #[stable_hash(skip)]
+    pub(crate) adaptation: Adaptation,
 }
 
 /// The reason why settings were rejected.
@@ -165,7 +168,17 @@ impl<R> Config<R> {
         // Nodes with different lease terms must not take part in one lease.
         let tag =
             to_cluster_id(Fingerprint::of(&(settings.cluster, settings.members, settings.lease)));
-        Self { rules, me, cluster, tag, settings, members, expects_stops: true, is_searched: false }
+        Self {
+            rules,
+            me,
+            cluster,
+            tag,
+            settings,
+            members,
+            expects_stops: true,
+            is_searched: false,
+            adaptation: Adaptation::Full,
+        }
     }
 
     /// Returns the same configuration for another node. [`Eras`](super::Eras) treats a node that is no member as a spare.
@@ -189,6 +202,13 @@ impl<R> Config<R> {
         Self { is_searched: true, ..self }
     }
 
+    /// Lets the timeouts behave as in an earlier release.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn with_adaptation(self, adaptation: Adaptation) -> Self {
+        Self { adaptation, ..self }
+    }
+
     /// Returns the largest number of old slots that a new leader has under way at once. Its heartbeats wait behind the
     /// messages for these slots, so they are no more than a batch.
     pub(super) fn recovery_window(&self) -> u64 {
@@ -204,7 +224,7 @@ impl<R> Config<R> {
         let count = u8::try_from(members.len()).unwrap_or(u8::MAX);
         let settings = Settings { cluster, members: count, ..self.settings.clone() };
         let config = Self::of_members(self.rules.clone(), self.me, settings, members);
-        Self { is_searched: self.is_searched, ..config }
+        Self { is_searched: self.is_searched, adaptation: self.adaptation, ..config }
     }
 
     /// Returns the nodes of the cluster.

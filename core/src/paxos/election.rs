@@ -16,12 +16,14 @@
 //! gives up and does not run again for some rounds, because another node may reach the missing nodes or not
 //! need them.
 //!
+//! A node whose round was slow waits for one more round before it runs, so that a faster node wins if there is one.
+//!
 //! Safety does not depend on this file. Time is counted in rounds. The host chooses their lengths at random
-//! within the configured range, and a slow cluster extends them (`pace`).
+//! within the configured range, and a slow cluster extends them (`timeouts`).
 
 use super::message::{Ballot, Body, Timer};
-use super::pace::Pace;
 use super::rules::{ReplyCount, Rules};
+use super::timeouts::Timeouts;
 use super::{Config, Paxos, Role, StepDownReason};
 use crate::consensus::{App, LogSlot};
 use crate::{Context, NodeId, NodeMap, NodeSet, StableHash};
@@ -33,7 +35,7 @@ pub(super) struct Election {
     pub(super) tick: u64,
     /// The measured speed of the cluster. It has no effect in a search, which never extends a round.
     #[stable_hash(skip)]
-    pub(super) pace: Pace,
+    pub(super) timeouts: Timeouts,
     /// False if the node may have forgotten which ballots it used.
     pub(super) may_lead: bool,
     /// The ballot in which this node leads or intends to lead, if any.
@@ -44,6 +46,9 @@ pub(super) struct Election {
     pub(super) is_happy: bool,
     /// The number of coming rounds in which this node does not run for leader.
     abstain_rounds: u32,
+    /// True if this slow node has already let faster ones run in the present election.
+    #[stable_hash(skip)]
+    has_yielded: bool,
     /// The answers of the other nodes in this round.
     views: NodeMap<Option<ElectionView>>,
     /// The last slot that was applied when this round began.
@@ -65,12 +70,13 @@ impl Election {
         let node_count = members.iter().last().map_or(0, |last| last.0 + 1);
         Self {
             tick: 0,
-            pace: Pace::new(node_count),
+            timeouts: Timeouts::new(node_count),
             may_lead: true,
             candidacy: Ballot::NONE,
             elected: promised,
             is_happy: false,
             abstain_rounds: 0,
+            has_yielded: false,
             views: NodeMap::new(node_count, |_| None),
             applied_at_round_start: LogSlot::ZERO,
         }
@@ -79,7 +85,7 @@ impl Election {
     /// Stores another node's answer. Returns false if it is ignored, because it belongs to an earlier round.
     pub(super) fn on_tell(&mut self, from: NodeId, round: u64, view: ElectionView) -> bool {
         // An answer with a later tick was meant for an earlier life.
-        let is_latest = round <= self.tick && self.pace.on_answer(from, round);
+        let is_latest = round <= self.tick && self.timeouts.on_answer(from, round);
         let is_current = is_latest && self.is_current_round(round);
         if is_current {
             self.views[from] = Some(view);
@@ -89,11 +95,15 @@ impl Election {
 
     /// Returns true if answers to the question of this tick still count.
     pub(super) const fn is_current_round(&self, tick: u64) -> bool {
-        tick <= self.tick && self.tick - tick < self.pace.tick_of_round
+        tick <= self.tick && self.tick - tick < self.timeouts.tick_of_round
     }
 
     pub(super) fn answered_nodes(&self) -> NodeSet {
         self.received_views().map(|(node, _)| node).collect()
+    }
+
+    pub(super) fn ignore_answer(&mut self, node: NodeId) {
+        self.views[node] = None;
     }
 
     /// Abandons a ballot. To lead again, this node must be elected with a new one.
@@ -143,7 +153,7 @@ impl Election {
     }
 
     /// Evaluates the answers of a round. If `is_fit_to_lead` is false, the node neither counts itself towards a
-    /// majority nor takes over.
+    /// majority nor takes over. `is_slow` returns true if it should let faster nodes run first.
     ///
     /// It first learns the highest candidacy, which is the elected ballot. Then it decides if it is happy with it,
     /// and if not, it may run for leader with a higher ballot than any it has heard of. Suppose that node 0 leads
@@ -155,6 +165,7 @@ impl Election {
         config: &Config<R>,
         promised: Ballot,
         is_fit_to_lead: bool,
+        is_slow: impl FnOnce() -> bool,
     ) {
         let me = config.me();
         let is_quorum = |others: NodeSet| {
@@ -173,7 +184,14 @@ impl Election {
         let is_connected = is_quorum(self.answered_nodes());
         let may_run = is_fit_to_lead && self.abstain_rounds == 0;
         self.abstain_rounds = self.abstain_rounds.saturating_sub(1);
-        if may_run && config.rules.may_take_over(self.is_happy, is_any_happy, is_connected) {
+        if self.is_happy || is_any_happy {
+            self.has_yielded = false;
+        }
+        let may_take_over =
+            may_run && config.rules.may_take_over(self.is_happy, is_any_happy, is_connected);
+        if may_take_over && !self.has_yielded && is_slow() {
+            self.has_yielded = true;
+        } else if may_take_over {
             let highest_reported = self.received_views().map(|(_, view)| view.elected).max();
             let highest = self.elected.max(promised).max(highest_reported.unwrap_or(Ballot::NONE));
             self.candidacy = Ballot { round: highest.round.saturating_add(1), node: me };
@@ -198,7 +216,9 @@ impl<A: App, R: Rules> Paxos<A, R> {
     /// Ends a heartbeat round and begins the next one.
     pub(super) fn on_round_end(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
         let is_fit_to_lead = self.is_fit_to_lead(config);
-        self.election.evaluate_round(config, self.acceptor.promised, is_fit_to_lead);
+        let is_round_slow = self.election.timeouts.is_own_round_slow();
+        let is_slow = || is_round_slow && Self::avoids_slow_leaders(config, cx);
+        self.election.evaluate_round(config, self.acceptor.promised, is_fit_to_lead, is_slow);
         if self.election.may_lead {
             self.step_down_if_necessary(config, cx);
             let election = &self.election;
@@ -218,7 +238,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
     /// Asks every other node for its view, and arms the timer for the end of the round.
     pub(super) fn begin_round(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
         self.election.tick = self.election.tick.saturating_add(1);
-        self.election.pace.begin_round();
+        self.election.timeouts.begin_round();
         for (_, view) in self.election.views.iter_mut() {
             *view = None;
         }
@@ -238,7 +258,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
         if !self.acceptor.is_voter || !self.disk_works(config) {
             return;
         }
-        if self.election.pace.disk_timeout > 0 {
+        if self.election.timeouts.disk_timeout > 0 {
             self.defer_ask(config, from, round, cx);
         } else {
             self.tell(config, from, round, cx);

@@ -6,7 +6,8 @@
 //! | --- | --- |
 //! | `boot` | rebuilds the state from the disk |
 //! | `election` | chooses the leader in heartbeat rounds |
-//! | `pace` | extends the rounds while links, disks or nodes are slow |
+//! | `timeouts` | extends the rounds while links, disks or nodes are slow |
+//! | `slow_leader` | replaces a leader that is much slower than a majority |
 //! | `prepare`, `phase1_results` | phase 1, once per ballot for all slots |
 //! | `replicate`, `acceptor` | phase 2, once per slot |
 //! | `learner` | applies chosen entries in order and fetches missing ones |
@@ -75,13 +76,14 @@ mod learner;
 mod lease;
 mod log;
 pub mod message;
-mod pace;
 mod phase1_results;
 mod prepare;
 pub mod record;
 mod replicate;
 pub mod rules;
+mod slow_leader;
 mod snapshot;
+mod timeouts;
 
 pub use config::{Config, ConfigError, Lease, Settings};
 pub use eras::Eras;
@@ -137,6 +139,7 @@ pub const PROBES: &[&str] = &[
     "paxos/round-extended",
     "paxos/slot-left-open",
     "paxos/slow-disk",
+    "paxos/slow-leader-ignored",
     "paxos/snapshot-installed",
     "paxos/stale-accept",
     "paxos/stale-accept-below-snapshot",
@@ -344,7 +347,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
     /// Returns true if the disk still completes syncs. While it hangs, this node cannot act as an acceptor, so
     /// neither other nodes nor the node itself may count on its vote.
     fn disk_works(&self, config: &Config<R>) -> bool {
-        let timeout = config.settings().stall_rounds.max(self.election.pace.disk_timeout);
+        let timeout = config.settings().stall_rounds.max(self.election.timeouts.disk_timeout);
         self.acceptor.stalled_tick_count <= timeout
     }
 

@@ -182,9 +182,10 @@ pub trait ManagerRules {
         is_outdated
     }
 
-    /// Returns the nodes whose lags a service forgets when `restarted` has started again. `all` are the nodes of the cluster.
-    fn lags_to_forget(&self, restarted: NodeId, all: NodeSet) -> NodeSet {
-        [restarted].into_iter().collect()
+    /// Returns true if the restart of one node makes a service forget all that it knows about slowness, and not only the lags of
+    /// that node.
+    fn resets_timeouts(&self) -> bool {
+        false
     }
 
     /// Returns the nodes whose timeouts grow after a gap between the heartbeats of `sender`. `is_outage` is true if no delay

@@ -201,7 +201,7 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
         let operation = operations.find(|operation| rules.counts_answer(operation.round, round));
         let Some(operation) = operation else {
             if round.restart == self.starts.current {
-                self.patience.on_late_answer(round.number, self.last_round);
+                self.timeouts.on_late_answer(round.number, self.last_round);
             }
             // Late answers of this life are not rare: a round ends before the last brick has answered.
             if self.operations.iter().any(|operation| operation.round.number == round.number) {
@@ -227,7 +227,7 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
                 self.on_ordered(config, id, call, timestamp, answers.newest_state.value, cx);
             }
             Phase::Write { reply, .. } if is_quorum(answers.accepted) => {
-                self.patience.on_written(try_count, config.settings().tries);
+                self.timeouts.on_written(try_count, config.settings().tries);
                 self.finish_operation(id, reply, cx);
             }
             Phase::Order { .. } | Phase::Write { .. } if is_quorum(answers.received) => {
@@ -312,8 +312,8 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
         let Some(operation) = operation else { return };
         operation.try_count += 1;
         let Operation { call, phase, round, answers, try_count, .. } = *operation;
-        if try_count >= self.patience.tries(config.settings().tries) {
-            self.patience.on_given_up(round.number);
+        if try_count >= self.timeouts.tries(config.settings().tries) {
+            self.timeouts.on_given_up(round.number);
             return self.finish_operation(id, Reply::Aborted, cx);
         }
         let previous_highest = match phase {
@@ -322,7 +322,7 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
             {
                 previous_highest
             }
-            _ if self.patience.repeats_requests(try_count) => {
+            _ if self.timeouts.repeats_requests(try_count) => {
                 return self.send_requests(config, id, cx);
             }
             _ => return,
@@ -332,7 +332,7 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
         // Recovering earlier would abort writers that are still active.
         let must_recover = previous_highest == Some(answers.highest_timestamp)
             || operation.unsettled_count >= RECOVER_AFTER_TRIES
-            || try_count >= self.patience.tries(RECOVER_AFTER_TRIES);
+            || try_count >= self.timeouts.tries(RECOVER_AFTER_TRIES);
         let phase = if must_recover && config.rules.recovers() {
             Phase::Order { timestamp: self.next_timestamp(config, call.block()) }
         } else {

@@ -43,9 +43,9 @@ mod coordinator;
 mod display;
 mod explore;
 mod message;
-mod patience;
 pub mod record;
 pub mod rules;
+mod timeouts;
 
 pub use config::{Config, ConfigError, Settings};
 pub use message::{BlockId, BlockState, Call, Message, Reply, Round, Ticket, Timer, Timestamp};
@@ -54,7 +54,7 @@ pub use rules::{CorrectRules, Rules};
 
 use self::brick::StoredBlock;
 use self::coordinator::Operation;
-use self::patience::Patience;
+use self::timeouts::Timeouts;
 use crate::starts::StartCounter;
 use crate::{
     CallId, Context, DiskError, DiskImage, DiskOutcome, Input, Machine, Never, NodeId, OpaqueValue,
@@ -101,7 +101,7 @@ pub struct Register<V, R> {
     outrun_count: u8,
     /// The factor for the tries of a call. It only postpones the end of a call, which a search may do anyway.
     #[stable_hash(skip)]
-    patience: Patience,
+    timeouts: Timeouts,
     #[stable_hash(skip)]
     rules: PhantomData<fn() -> R>,
 }
@@ -132,7 +132,7 @@ impl<V: OpaqueValue, R: Rules> Machine for Register<V, R> {
             upper_value: None,
             is_upper_call_outrun: false,
             outrun_count: 0,
-            patience: Patience::new(),
+            timeouts: Timeouts::new(),
             rules: PhantomData,
         }
     }
@@ -250,7 +250,7 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
     /// Returns the factor by which this coordinator multiplies its tries, because answers have come after it gave up.
     #[must_use]
     pub const fn slowdown(&self) -> u32 {
-        self.patience.factor
+        self.timeouts.factor
     }
 
     /// Returns the calls in progress.

@@ -3,13 +3,15 @@
 use crate::check::{BugExemption, PlantedBug, Property};
 use crate::cluster::ProcessorTime;
 use crate::explore::cluster::SearchFunctions;
-use crate::registry::system_scenario::{AsLive, SharedSurvey, SystemScenario, decode_workload};
+use crate::registry::system_scenario::{
+    AsLive, SharedSurvey, SystemScenario, decode_own_settings, decode_workload,
+};
 use crate::registry::{AnySystem, PreparedScenario, limits, validation};
 use crate::run::configured_system::WithSetup;
 use crate::run::outcome::Outcome;
 use crate::run::programs::programs_of;
 use crate::scenario::scenario_hash;
-use crate::scenario::{Members, Mistake, Scenario, SeamTrigger, decode_settings};
+use crate::scenario::{Members, Mistake, Scenario, SeamTrigger};
 use crate::system::profile::Profile;
 use crate::system::{ExplorableSystem, Measure, RunTotals, Setup, System, means_processes};
 use interregnum_core::Fingerprint;
@@ -139,7 +141,12 @@ impl<S: System> AnySystem for Registration<S> {
     }
 
     fn settings_schema(&self) -> Schema {
-        schema_of::<S::Settings>()
+        let mut schema = schema_of::<S::Settings>();
+        for choice in S::CHOICE_SETTINGS {
+            let fields = schema.ensure_object().entry("properties").or_insert(Value::Null);
+            fields[choice.name] = choice.schema();
+        }
+        schema
     }
 
     fn workload_schema(&self) -> Schema {
@@ -256,7 +263,7 @@ impl<S: System> AnySystem for Registration<S> {
     fn shared_disks(&self, scenario: &Scenario) -> Option<u8> {
         let scenario = &within_limits::<S>(scenario).0;
         // A planted bug does not change the number of disks.
-        let settings = decode_settings("settings", &scenario.settings).ok()?;
+        let settings = decode_own_settings::<S>(scenario).ok()?;
         let workload = decode_workload(&*self.system, scenario).ok()?;
         let setup = Setup { scenario, settings: &settings, load: &workload, mutant: None };
         Some(self.system.deploy(&setup).ok()?.shared_disks)

@@ -18,6 +18,7 @@ use crate::run::trace::Recorder;
 use crate::run::trials::{self, Fork};
 use crate::run::{plan, rerun, run};
 use crate::scenario::{ChaosKind, ChaosSettings, Members, Mistake, Scenario, decode_settings};
+use crate::system::choice_setting::ChoiceSetting;
 use crate::system::profile::Profile;
 use crate::system::{RandomSettings, Recommendation, RunTotals, Setup, System, TimingFigure};
 use interregnum_core::encoded::EncodableMachine;
@@ -47,6 +48,17 @@ pub(super) fn decode_workload<S: System>(
         Members::decode(scenario)?;
     }
     decode_settings("workload", &own)
+}
+
+/// Decodes the system's type of settings, and checks the settings beside it.
+pub(super) fn decode_own_settings<S: System>(
+    scenario: &Scenario,
+) -> Result<S::Settings, Vec<Mistake>> {
+    let mistakes = Vec::from_iter(S::CHOICE_SETTINGS.iter().filter_map(|it| it.check(scenario)));
+    if !mistakes.is_empty() {
+        return Err(mistakes);
+    }
+    decode_settings("settings", &ChoiceSetting::others(S::CHOICE_SETTINGS, scenario))
 }
 
 /// Tells the right place of each field of the workload that stands in the settings, and the other way round.
@@ -89,7 +101,7 @@ impl<S: System> SystemScenario<S> {
         planted_bug: Option<&'static PlantedBug>,
         search_functions: Option<SearchFunctions<S>>,
     ) -> Result<Self, Vec<Mistake>> {
-        let settings = decode_settings("settings", &scenario.settings);
+        let settings = decode_own_settings::<S>(scenario);
         let (settings, workload) = match (settings, decode_workload(&**system, scenario)) {
             (Ok(settings), Ok(workload)) => (settings, workload),
             (settings, workload) => {
@@ -217,8 +229,10 @@ impl<S: System> SystemScenario<S> {
             return self.run_here(seed, fork, recorder, monitor);
         };
         let profile = Profile::of(&*self.system);
-        trials::isolated(&*system, profile, (seed, fork), recorder, &|seed, fork, recorder| {
-            self.run_here(seed, fork, recorder, monitor)
+        let run_here: &trials::RunHere<'_> =
+            &|seed, fork, recorder| self.run_here(seed, fork, recorder, monitor);
+        trials::isolated(&*system, profile, (seed, fork), recorder, run_here, &|scenario, seed| {
+            self.prepare_other(scenario)?.run_seed(seed, None, None, monitor).ok()
         })
     }
 

@@ -67,12 +67,12 @@ use crate::run::observers::Observers;
 use crate::run::outcome::{Observed, Outcome};
 use crate::run::panics::AttributedPanic;
 use crate::run::plan::Plan;
-use crate::run::service::{FreshCluster, RequiredNodes, ServiceGuarantee, ServiceTracker};
+use crate::run::service::{Comparison, RequiredNodes, ServiceGuarantee, ServiceTracker};
 use crate::run::staging::StagedDeployment;
 use crate::run::survey::Survey;
 use crate::run::timeline::{OrderedLinks, ScheduledEvent, Timeline};
 use crate::run::trace::{Recorder, Tracer};
-use crate::scenario::CalmPhase;
+use crate::scenario::{CalmPhase, Scenario};
 use crate::system::profile::Profile;
 use crate::system::{
     ClientAction, ClientContext, RunningWorkload, Setup, Slowness, System, Workload,
@@ -86,6 +86,7 @@ use operator::Operator;
 use programs::programs_of;
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::task::Poll;
 
 /// The highest number of messages in flight. A run with more ends as inconclusive, before it exhausts the memory.
 const MAX_IN_FLIGHT: usize = 1 << 20;
@@ -130,6 +131,8 @@ struct Run<'r, S: System> {
     later_seed: u64,
     /// True if the run saves the logs and files of real programs.
     collects_evidence: bool,
+    /// True if this attempt ends early, because it needs a comparison that it cannot make itself.
+    awaits_comparison: bool,
 }
 
 /// Runs `setup` with `seed` until the run ends or `monitor` cancels it. If there is a `recorder`, it receives the
@@ -319,6 +322,7 @@ impl<'r, S: System> Run<'r, S> {
             is_workload_running: false,
             later_seed: seed,
             collects_evidence: false,
+            awaits_comparison: false,
         })
     }
 
@@ -363,7 +367,10 @@ impl<'r, S: System> Run<'r, S> {
             if self.cluster.in_flight_count() > MAX_IN_FLIGHT {
                 return Ok(Observed::Inconclusive(self.describe_message_limit()));
             }
-            if (event == ScheduledEvent::End && !self.needs_overtime()) || self.is_settled() {
+            if (event == ScheduledEvent::End && !self.needs_overtime())
+                || self.is_settled()
+                || self.awaits_comparison
+            {
                 break;
             }
             self.handle_event(event);
@@ -377,6 +384,9 @@ impl<'r, S: System> Run<'r, S> {
                 let view = self.timeline.view(&self.cluster);
                 self.timeline.observers.service.recheck_quorum(view);
             }
+        }
+        if self.awaits_comparison {
+            return Err(self.cancelled());
         }
         if self.timeline.observers.failure.is_none() {
             self.follow_members();
@@ -435,12 +445,13 @@ impl<'r, S: System> Run<'r, S> {
 
     /// Returns an error if the monitor cancels the run.
     fn check_cancelled(&self) -> Result<(), Cancelled> {
-        if !self.monitor.is_cancelled() {
-            return Ok(());
-        }
+        if self.monitor.is_cancelled() { Err(self.cancelled()) } else { Ok(()) }
+    }
+
+    fn cancelled(&self) -> Cancelled {
         let at_ns = self.timeline.time().0;
         let events = self.timeline.observers.delivered_count();
-        Err(Cancelled { at_ns, events })
+        Cancelled { at_ns, events }
     }
 
     /// Turns a panic into an observation if a machine panicked. A panic in a check or in the workload is passed on,
@@ -544,12 +555,11 @@ impl<'r, S: System> Run<'r, S> {
         let Setup { scenario, settings, load, mutant } = *self.setup;
         let is_comparable = self.calm_since.is_some()
             && observers.is_judging()
-            && scenario.node_settings.is_empty()
-            && self.profile.nests_runs;
+            && scenario.node_settings.is_empty();
         if !is_comparable {
             return;
         }
-        let Some((measured, outages)) = observers.service.aftermath(now) else { return };
+        let Some(measured) = observers.service.aftermath() else { return };
         let Some(&ServiceGuarantee {
             property: Some(property),
             full_recovery: Some(recovery),
@@ -560,14 +570,27 @@ impl<'r, S: System> Run<'r, S> {
         else {
             return;
         };
-        let run_fresh = |scenario: &_, seed| {
-            let setup = Setup { scenario, settings, load, mutant };
-            run(self.system, &setup, Survey::EMPTY, seed, None, None, &NoMonitor).ok()
+        let comparison = Comparison {
+            scenario: Scenario { network: self.plan.network.clone(), ..scenario.clone() },
+            seed: self.seed,
+            fresh_runs: self.profile.fresh_runs,
+            recovery,
+            bound,
+            shortest_outage,
+            measured,
         };
-        let network = &self.plan.network;
-        let fresh =
-            FreshCluster { scenario, network, recovery, bound, shortest_outage, run: &run_fresh };
-        if let Some(description) = fresh.compare(&measured, &outages) {
+        let damage = if self.profile.nests_runs {
+            comparison.find_damage(&|scenario, seed| {
+                let setup = Setup { scenario, settings, load, mutant };
+                run(self.system, &setup, Survey::EMPTY, seed, None, None, &NoMonitor).ok()
+            })
+        } else if let Poll::Ready(damage) = trials::compare_outside(comparison) {
+            damage
+        } else {
+            self.awaits_comparison = true;
+            None
+        };
+        if let Some(description) = damage {
             observers.fail(Failure::new(property, description), now);
         }
     }
@@ -595,6 +618,7 @@ impl<'r, S: System> Run<'r, S> {
         let served = self
             .call_workload(|workload, context| workload.on_answer(*client, *id, reply, context));
         self.timeline.observers.answer = Answer::new(served, S::is_answer(reply));
+        self.timeline.observers.service.result = self.clients.result;
         self.timeline.see_frequent(&self.cluster, &answer.to_event());
         self.carry_out_actions();
     }

@@ -525,7 +525,7 @@ impl<'r, M: Machine> Observers<'r, M> {
             seen.curves.extend(check.curves());
         }
         seen.tallies.extend(self.assertions.tallies());
-        seen.remarks.extend(self.service.doubt());
+        seen.remarks.extend(self.service.doubts());
         // The checks of a stack judge the lowest layer last, but its lanes are shown first.
         for check in self.checks.iter().rev() {
             seen.lanes.extend(check.lanes());

@@ -6,7 +6,7 @@
 //! | [survey](super::survey) | Random faults must outlast an election of real servers, and wait for events that occur. | about half of the time of the faults and a calm phase, once for each scenario and each role that is tried |
 //! | [rehearsal of seed 0](isolated) | Values that a tokio program sets only once must not depend on the first seed of the process. | one run for each test of tokio programs, or two if it is refused |
 //! | [rehearsal of the seed](isolated) | The first use of a `static` must not be part of a real run. The logs of `INTERREGNUM_LOG` come from such a run, too. | one run for each test of tokio programs, and one for its logs |
-//! | [fresh cluster](super::service) | A system that recovers fully must be as good after its faults as without them. | usually two short runs, and at most 64, only after a long time without faults |
+//! | [fresh cluster](super::service) | A system that recovers fully must be as good after its faults as without them. | usually two short runs, and at most 64, only after a long time without faults; a run of tokio programs or real programs is then [made twice](compare_outside) |
 //! | [further attempt](super::lessons) | A machine has learnt too late what it needed, such as the place of a spin loop. | at most eight runs, only after a refusal |
 
 use super::WALL_CLOCK_READ;
@@ -15,13 +15,16 @@ use super::lessons::Attempts;
 use super::monitor::Cancelled;
 use super::outcome::Outcome;
 use super::panics::{as_silent_as_here, with_silent_panics};
+use super::service::{Comparison, RunFresh};
 use super::trace::Recorder;
 use crate::cluster::OperatingSystem;
 use crate::cluster::clock::TrueTime;
 use crate::scenario::{Duration, Scenario};
 use crate::system::profile::Profile;
 use interregnum_core::Span;
+use std::cell::RefCell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::task::Poll;
 use std::thread;
 
 const CLOCK_TRIAL_TIME: Span = Span::secs(3);
@@ -77,6 +80,34 @@ pub(super) fn in_own_threads<T: Send>(run: &(dyn Fn() -> Option<T> + Sync)) -> O
     }
 }
 
+/// The state of a comparison with a fresh cluster, for a run that cannot make other runs in its own place.
+#[derive(Default)]
+enum OutsideComparison {
+    /// The run is a rehearsal or a survey, and needs no verdict.
+    #[default]
+    Skipped,
+    Possible,
+    Requested(Box<Comparison>),
+    Made(Option<String>),
+}
+
+thread_local! {
+    static OUTSIDE_COMPARISON: RefCell<OutsideComparison> = const { RefCell::new(OutsideComparison::Skipped) };
+}
+
+/// Returns the result of [`Comparison::find_damage`] for the run in this thread. If it is pending, the run must end at once.
+/// [`isolated`] then makes the comparison, and another attempt at the run.
+pub(super) fn compare_outside(comparison: Comparison) -> Poll<Option<String>> {
+    OUTSIDE_COMPARISON.with_borrow_mut(|state| match state {
+        OutsideComparison::Skipped => Poll::Ready(None),
+        OutsideComparison::Made(damage) => Poll::Ready(damage.clone()),
+        OutsideComparison::Possible | OutsideComparison::Requested(_) => {
+            *state = OutsideComparison::Requested(Box::new(comparison));
+            Poll::Pending
+        }
+    })
+}
+
 /// Makes a run in the place that the operating system chooses, after the rehearsals for which it asks.
 pub(crate) fn isolated<Message>(
     system: &dyn OperatingSystem<Message>,
@@ -84,6 +115,7 @@ pub(crate) fn isolated<Message>(
     (seed, fork): (u64, Fork),
     mut recorder: Option<&mut dyn Recorder>,
     run_here: &RunHere<'_>,
+    run_fresh: &RunFresh<'_>,
 ) -> Result<Outcome, Cancelled> {
     let rehearse = |seed, fork| {
         let unrecorded = || with_silent_panics(|| drop(run_here(seed, fork, None)));
@@ -97,13 +129,18 @@ pub(crate) fn isolated<Message>(
     system.set_shared_values(seed, &|| rehearse(0, None));
     let mut attempts = Attempts::default();
     let mut result = None;
+    let mut comparison = OutsideComparison::Possible;
     loop {
         let run = || {
             let recorder = recorder.as_mut().map(|it| &mut **it as &mut dyn Recorder);
+            OUTSIDE_COMPARISON.set(std::mem::take(&mut comparison));
             result = attempts.make(|| run_here(seed, fork, recorder));
+            comparison = OUTSIDE_COMPARISON.take();
         };
         system.isolate(seed, &|| rehearse(seed, fork), &mut as_silent_as_here(run));
-        if let Some(result) = result {
+        if let OutsideComparison::Requested(requested) = &comparison {
+            comparison = OutsideComparison::Made(requested.find_damage(run_fresh));
+        } else if let Some(result) = result {
             return result;
         }
     }

@@ -7,7 +7,6 @@ use interregnum_core::Span;
 /// 1. A healthy core serves, whatever happens to the other nodes. Duplicates and a small loss of messages are no excuse.
 /// 2. The time limit follows from the scenario. A machine cannot lengthen it.
 /// 3. Some time after its faults, the cluster is as good as a fresh one: in its rate of service, and in one further failover.
-///    Only state machines and modules are compared in this way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FullRecovery {
@@ -15,13 +14,22 @@ pub struct FullRecovery {
     pub within: Span,
     /// The roles whose holders the further failover stops. If there are none, it stops any node.
     pub roles: &'static [&'static str],
+    /// True if random faults have long periods without changes only with `"settings": "drawn"`.
+    pub(crate) needs_drawn_settings: bool,
 }
 
 impl FullRecovery {
     /// Promises that the cluster is as good as a fresh one this long after its last fault.
     #[must_use]
     pub const fn within(within: Span, roles: &'static [&'static str]) -> Self {
-        Self { within, roles }
+        Self { within, roles, needs_drawn_settings: true }
+    }
+
+    /// Gives all random faults the long periods in which the rules are judged, for a system that draws no settings.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn with_fixed_settings(self) -> Self {
+        Self { needs_drawn_settings: false, ..self }
     }
 }
 

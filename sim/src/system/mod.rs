@@ -8,6 +8,7 @@
 //! - The **calm phase** is the time after the faults. Enough nodes are healed, and the system must serve its clients.
 
 mod call_timeout;
+pub(crate) mod choice_setting;
 mod concat_names;
 mod disks_as_processes;
 mod full_recovery;
@@ -19,7 +20,7 @@ mod retrying_clients;
 mod slowness;
 mod storyteller;
 mod tuning;
-mod workload;
+pub(crate) mod workload;
 
 pub use crate::check::SufficientSets;
 use crate::check::{BugExemption, Check, PlantedBug, Property, PropertyKind, View};
@@ -393,6 +394,10 @@ pub trait System: Send + Sync + 'static {
     fn message_class(message: &<Self::Process as Machine>::Message) -> &'static str {
         ""
     }
+
+    /// The settings that are no fields of [`Self::Settings`].
+    #[doc(hidden)]
+    const CHOICE_SETTINGS: &'static [choice_setting::ChoiceSetting] = &[];
 
     /// The kinds that `record_kind` returns. A fault can be limited to one kind of records.
     const RECORD_KINDS: &'static [&'static str] = &[];

@@ -44,6 +44,8 @@ pub struct Profile {
     pub affords_further_runs: bool,
     /// True if a whole run can be made in the middle of another one. Tokio programs and real programs have state outside their run.
     pub nests_runs: bool,
+    /// The number of runs of a fresh cluster that must all be much better than a run, before it fails.
+    pub fresh_runs: u64,
     /// The odds of random faults.
     pub plan: PlanOdds,
     /// The phases and budgets of a reduction.
@@ -161,6 +163,7 @@ impl Profile {
         reads_host_files: false,
         affords_further_runs: true,
         nests_runs: true,
+        fresh_runs: 32,
         plan: PlanOdds {
             composes_episodes: false,
             background_percent: 100,
@@ -215,6 +218,7 @@ impl Profile {
 
     /// WebAssembly modules, whose runs take seconds.
     pub const MODULES: Self = Self {
+        fresh_runs: 8,
         reduction: ReductionRules { max_runs: 100, ..Self::MACHINES.reduction },
         ..Self::MACHINES
     };
@@ -236,6 +240,7 @@ impl Profile {
         reads_host_files: true,
         affords_further_runs: false,
         nests_runs: false,
+        fresh_runs: 8,
         plan: PlanOdds {
             composes_episodes: true,
             // TCP turns lost and held packets into long silences.

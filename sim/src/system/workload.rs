@@ -48,13 +48,15 @@ pub(crate) struct RunningWorkload<M: Machine> {
     pub(crate) calls_made: Vec<u32>,
     /// The actions that the workload requested and that are not yet carried out.
     pub(crate) actions: Vec<ClientAction<M>>,
+    /// The kind of result that the workload has reported for the latest event.
+    pub(crate) result: Option<ResultKind>,
 }
 
 impl<M: Machine> RunningWorkload<M> {
     pub(crate) fn new(workload: Box<dyn Workload<M>>, seed: u64) -> Self {
         let calls_made = vec![0; workload.clients() as usize];
         let rng = SeededRng::new(seed, RandomSource::Workload);
-        Self { workload, rng, calls_made, actions: Vec::new() }
+        Self { workload, rng, calls_made, actions: Vec::new(), result: None }
     }
 
     pub(crate) fn reseed(&mut self, seed: u64) {
@@ -67,9 +69,11 @@ impl<M: Machine> RunningWorkload<M> {
         now: TrueTime,
         callback: impl FnOnce(&mut dyn Workload<M>, &mut ClientContext<'_, M>),
     ) -> bool {
-        let Self { workload, rng, calls_made, actions } = self;
-        let mut context = ClientContext { now, rng, calls_made, actions, served: true };
+        let Self { workload, rng, calls_made, actions, .. } = self;
+        let mut context =
+            ClientContext { now, rng, calls_made, actions, served: true, result: None };
         callback(&mut **workload, &mut context);
+        self.result = context.result;
         context.served
     }
 }
@@ -84,6 +88,16 @@ pub struct ClientContext<'a, M: Machine> {
     pub(super) actions: &'a mut Vec<ClientAction<M>>,
     /// False if the answer that the workload is handling does not serve its client.
     served: bool,
+    result: Option<ResultKind>,
+}
+
+/// The kind of a request that has had a result. A store that refuses all updates can still answer reads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ResultKind {
+    /// The request changes nothing.
+    Read,
+    /// Any other request.
+    Update,
 }
 
 #[derive(Debug)]
@@ -121,6 +135,12 @@ impl<M: Machine> ClientContext<'_, M> {
     /// node, or came too late. The time without service then continues.
     pub const fn not_served(&mut self) {
         self.served = false;
+    }
+
+    /// Reports that the answer handed to [`Workload::on_answer`] is a result of this kind.
+    #[doc(hidden)]
+    pub const fn report_result(&mut self, kind: ResultKind) {
+        self.result = Some(kind);
     }
 
     /// Sets the client's alarm. This replaces an earlier alarm.

@@ -37,7 +37,7 @@ const PORT_RANGE: std::ops::Range<u16> = 10_000..32_000;
 ///
 /// Revision 1: the service of `leadership` keeps the changes for which its log has no room.
 /// Revision 2: it keeps only the latest wish of each client among them.
-const PROTOCOL_REVISION: u32 = 2;
+const PROTOCOL_REVISION: u32 = 3;
 
 /// The content of `cluster.json`.
 #[derive(Serialize, Deserialize)]

@@ -59,6 +59,7 @@ use interregnum_sim::check::{
 };
 use interregnum_sim::cluster::event::Event;
 use interregnum_sim::cluster::{Deployed, Deployment};
+use interregnum_sim::internal::ChoiceSetting;
 use interregnum_sim::registry::{AnySystem, Registration};
 use interregnum_sim::scenario::{ChaosKind, Mistake, Ratio, Scenario};
 use interregnum_sim::system::{
@@ -121,6 +122,7 @@ impl System for LeadershipSystem {
     const MESSAGE_CLASSES: &'static [&'static str] = &MESSAGE_CLASSES;
     const SEAMS: &'static [&'static str] = &["told", "acts", "yields"];
     const RECORD_KINDS: &'static [&'static str] = &RECORD_KINDS;
+    const CHOICE_SETTINGS: &'static [ChoiceSetting] = &[interregnum_paxos::internal::TIMEOUTS];
 
     fn properties(&self) -> Vec<Property> {
         use self::properties::{F1, F5, SI4, SI5, SI7, SI9, SI14, V4, V14, V18};
@@ -416,7 +418,7 @@ fn real_time_checks(
         checks.push(home_moves::HomeMoveCheck::default().into_check());
     }
     // These two checks notice wrong tables and notices at once. The planted bugs of other properties must show that
-    // those notice the consequences. Fixed timing also stands for earlier releases, whose recordings get all checks.
+    // those notice the consequences. `regent` 0.1.4 names fixed timing in its exports of older recordings, which get all checks.
     let bug =
         setup.mutant.filter(|bug| !bug.id.ends_with(interregnum_core::internal::FIXED_TIMING));
     let may_judge = |properties: &[Property]| {

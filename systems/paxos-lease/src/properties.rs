@@ -29,7 +29,8 @@ pub const V10: Property = Property::liveness(
      Q + 20 T)/(1 - rho) + 12d + 3 flush, and then acts for a client within its patience. G: lease grant, Q: silence after a restart, rho: \
      clock rate error, d: longest message delay, flush: longest sync, T: longest time between two attempts, which is \
      at least 4d(8m - 7) for m nodes, and at least half of the usable lease, or five times the usable lease \
-     if attempts usually overlap. If more than a quarter of the requests are releases, a release counts, too",
+     if attempts usually overlap. If more than a quarter of the requests are releases, a release counts, too. Some \
+     time after a slowness, the pauses between attempts are as short as those of a fresh node",
 );
 
 pub(super) const NOTATION: &[(&str, &str)] = &[

@@ -182,6 +182,19 @@ impl PaxosLeaseSettings {
         )
     }
 
+    /// Returns the longest pause between two attempts in a cluster without slowness, and the time within which a longer one must
+    /// have shrunk to that.
+    pub(super) fn pause_limits(&self, scenario: &Scenario) -> (Span, Span) {
+        let places = u64::from(scenario.cluster.nodes) + 1;
+        // Even a normal attempt may outlast a short pause. Each node then gets room for three of them, which a fast clock may
+        // count double.
+        let room = scenario.network.delay.longest().times(4 * 3 * 2 * places);
+        let longest = self.attempt_range(scenario).max.max(self.renewal_range().max).max(room);
+        // The longest pause has a lease's time for each place, and each pause halves the next one. Slow clocks double the sum.
+        let shrinking = self.terms().hold().times(3 * 2 * places);
+        (longest + Span::millis(1), shrinking + self.holder_bound(scenario))
+    }
+
     /// Returns the time within which a node can hold the lease after the faults. `V10` explains the formula.
     pub(super) fn holder_bound(&self, scenario: &Scenario) -> Span {
         let terms = self.terms();

@@ -3,6 +3,7 @@
 //! Scenarios without `workload.members` run the one without eras. It is faster, and has reductions for searches and an
 //! encoding for live runs.
 
+use crate::checks::liveness::slow_leader::SlowLeaderCheck;
 use crate::checks::paxos_check::LogChecks;
 use crate::eras::{self, AnyEra, ErasCheck};
 use crate::evidence::PaxosAlone;
@@ -48,7 +49,13 @@ impl MapLog for Paxos<Kv, Planted> {
     }
 
     fn checks(settings: &PaxosSettings, load: &KvLoad, scenario: &Scenario) -> Checks<Self> {
-        LogChecks::<_, PaxosAlone<Kv>>::new(settings, Some(load), scenario).into_checks()
+        let mut checks =
+            LogChecks::<_, PaxosAlone<Kv>>::new(settings, Some(load), scenario).into_checks();
+        // A search has no time.
+        if scenario.explore.is_none() && scenario.choices.is_none() {
+            checks.push(SlowLeaderCheck::new(settings, scenario).into_check());
+        }
+        checks
     }
 
     fn leader(view: View<'_, Self>) -> Option<ProcessId> {

@@ -203,6 +203,8 @@ interregnum_sim::planted_bugs! {
         "rounds never grow, and a new leader proposes all old slots at once, so that busy nodes elect each other forever";
     "P46" = "gives-up-on-slow-disk", caught by "V1":
         "a leader takes each slow sync for a hung disk, and steps down before it has decided anything";
+    "P47" = "keeps-slow-leader", caught by "V1":
+        "a fast majority waits for its slow leader in each round, and a slow node runs for leader as early as a fast one";
     "M1" = "applies-after-stop", caught by "A5":
         "a node applies the entries after a stop to its slots and sessions",
         or by [("A10", "the handover has another slot than the stop")];

@@ -3,6 +3,7 @@
 use super::bounds::{CatchUpBounds, LivenessBounds};
 use super::workload::KvLoad;
 use crate::faults::damage::{DiskReliability, may_occur};
+use crate::internal::adaptation_in;
 use interregnum_core::paxos::{Config, ConfigError, Lease, Rules, Settings as CoreSettings};
 use interregnum_core::{NodeId, Ppm, Span, Window};
 use interregnum_sim::scenario::Mistake;
@@ -135,7 +136,8 @@ impl PaxosSettings {
         let has_stops =
             members.is_some_and(|it| *it != json!({}) && *it != json!({ "changeable": true }));
         let is_searched = scenario.explore.is_some() || scenario.choices.is_some();
-        let config = Config::new(rules, if is_spare { NodeId(0) } else { me }, settings);
+        let config = Config::new(rules, if is_spare { NodeId(0) } else { me }, settings)
+            .map(|config| config.with_adaptation(adaptation_in(scenario)));
         match config.map(|config| if is_searched { config.for_search() } else { config }) {
             Ok(config) if mistakes.is_empty() && !has_stops => return Ok(config.without_stops()),
             Ok(config) if mistakes.is_empty() => return Ok(config.for_node(me)),

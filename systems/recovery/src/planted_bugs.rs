@@ -112,7 +112,7 @@ interregnum_sim::planted_bugs! {
     "FB91" = "keeps-old-conflicts", caught by "FL1":
         "the coordinator never forgets a conflict, so that it avoids the only nodes that can work together";
     "FB92" = "restart-resets-timeouts", caught by "FL1":
-        "a node that restarts makes each service forget how slow all other nodes are";
+        "a node that restarts makes each service forget how slow all other nodes are, and how many epochs have failed";
     "FB93" = "outages-blind-detector", caught by "FL3":
         "each outage of one node's links lengthens the timeout for the heartbeats of all nodes";
     "FB94" = "never-separates-again", caught by "FL4":
@@ -187,8 +187,8 @@ interregnum_sim::planted_rules! {
         "FB90" => 1 << failed_epochs.min(30);
     fn forgets_conflict(is_outdated: bool) -> bool:
         "FB91" => false;
-    fn lags_to_forget(restarted: NodeId, all: NodeSet) -> NodeSet:
-        "FB92" => all;
+    fn resets_timeouts() -> bool:
+        "FB92" => true;
     fn nodes_with_gap(sender: NodeId, is_outage: bool, all: NodeSet) -> NodeSet:
         "FB93"(correct) => if is_outage { all } else { correct };
     fn separates_copies(is_due: bool) -> bool:

@@ -89,6 +89,10 @@ impl Default for RecoverySettings {
 /// out to be unusable. Two leave out the wrong one of two nodes. Two more fail because a node is left out only after
 /// its second failure.
 const MAX_FAILED_EPOCHS: u64 = 6;
+
+/// The number of epochs whose slow round trips the limit under slowness allows for. That limit also has a whole election of the
+/// log, which is seldom needed together with further epochs.
+const MAX_SLOW_EPOCHS: u64 = 1;
 /// The number of further epochs that may fail because the job tries to use a node again that cannot reach the others.
 const MAX_FAILED_GROWTH: u64 = 4;
 
@@ -377,9 +381,11 @@ impl RecoverySettings {
         let step_count = interval.saturating_mul(3).saturating_add(task).saturating_add(3);
         let steps = (computing + slowness.message.longest()).times(step_count);
         let checkpoints = round_trip.times(step_count / interval.max(1));
-        // An epoch needs about ten round trips until it runs.
-        let failed_epochs = (round_trip.times(10) + computing.times(2)).times(MAX_FAILED_EPOCHS);
-        promise.within = promise.within + steps + checkpoints + failed_epochs;
+        // An epoch needs about ten round trips until it runs. Those that fail before the lags are measured have their configured
+        // timeouts, and are part of the limit without slowness.
+        let slow_epochs =
+            round_trip.times(10 * MAX_SLOW_EPOCHS) + computing.times(2 * MAX_FAILED_EPOCHS);
+        promise.within = promise.within + steps + checkpoints + slow_epochs;
         let log_scenario = self.log_scenario(scenario);
         if self.elects_director {
             let terms = self.director_terms(scenario);

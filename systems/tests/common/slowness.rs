@@ -105,6 +105,27 @@ fn a_failover_is_fast_again_after_slowness() {
 }
 
 #[test]
+fn a_fast_majority_replaces_its_slow_leader_for_good() {
+    let slow = json!({ "at": "3s", "delay": { "target": "leader", "extra": "100ms" } });
+    let fields = json!({ "cluster": { "nodes": 5 }, "workload": { "pause": "40ms" }, "faults": [slow], "duration": "14s" });
+    let (outcome, judgement) = run("paxos", fields);
+    assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+    assert!(outcome.counts["served"] > 600, "{:?}", outcome.counts);
+}
+
+#[test]
+fn the_setting_of_timeouts_gives_the_runs_of_the_planted_bugs() {
+    let scenario = from_file(include_str!("../../../scenarios/audit/paxos/keeps-slow-leader.json"));
+    let sound = with(&scenario, "mutant", Value::Null);
+    for (bug, timeouts) in [("keeps-slow-leader", "keeps-slow-leader"), ("fixed-timing", "fixed")] {
+        let planted = judged(&with(&scenario, "mutant", json!(format!("paxos/{bug}"))), 1).0;
+        let configured = judged(&with(&sound, "settings", json!({ "timeouts": timeouts })), 1).0;
+        assert_eq!(planted.counts["served"], configured.counts["served"], "{timeouts}");
+        assert_ne!(planted.counts["served"], judged(&sound, 1).0.counts["served"], "{timeouts}");
+    }
+}
+
+#[test]
 fn a_candidate_for_a_role_that_has_a_leader_is_no_outage() {
     let workload = json!({ "roles": 1, "users": 1, "leaves": "0%", "pause": "1s" });
     let fields = json!({ "workload": workload, "duration": "20s", "expect": { "unserved": "1s" } });
@@ -203,6 +224,23 @@ fn an_instance_does_not_sleep_on_after_the_disks_are_fast_again() {
     // With this seed, one instance gives way while its processor has a long timeout, and later instances make that shrink.
     let swarm = from_file(include_str!("../../../scenarios/disk-paxos/swarm.json"));
     let (_, judgement) = judged(&swarm, 0x7d7_bfb7_5eeb_523a);
+    assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+}
+
+#[test]
+#[ignore = "needs several seconds"]
+fn instances_with_long_timeouts_do_not_duel_on_slow_disks() {
+    // With this seed, earlier faults have made the timeouts of an instance so long that no answer of the slow disks is late.
+    let swarm = from_file(include_str!("../../../scenarios/disk-paxos/swarm.json"));
+    let (_, judgement) = judged(&swarm, 0xaebd_66c7_cede_d0f5);
+    assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+}
+
+#[test]
+#[ignore = "needs several seconds"]
+fn a_former_leader_learns_of_new_periods_during_a_long_backoff() {
+    let swarm = from_file(include_str!("../../../scenarios/election/swarm-disk-paxos.json"));
+    let (_, judgement) = judged(&swarm, 0x7d7_bfb7_5eeb_4d1a);
     assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
 }
 

@@ -7,6 +7,7 @@ mod calls;
 #[path = "../../src/date.rs"]
 mod date;
 mod fast_paths;
+mod full_recovery;
 mod kinds;
 mod named_faults;
 mod properties;

@@ -421,3 +421,25 @@ fn the_kernel_sends_exactly_the_bytes_from_before_a_crash() {
         }
     }
 }
+
+#[test]
+fn a_program_that_is_slow_after_a_restart_has_not_recovered_fully() {
+    async fn serve(node: Node<Seen>, later_millis: u64) {
+        loop {
+            let ((), caller) = node.next_call().await;
+            sleep(if node.life().0 > 1 { later_millis } else { 1 }).await;
+            caller.reply(());
+        }
+    }
+    let restarted = |later_millis: u64| {
+        Tokio::nodes(1, move |node| serve(node, later_millis))
+            .local_clients(|_| ())
+            .client_times(Span::millis(10), SECOND)
+            .invariant("true", (), |(), _| true)
+            .faults([Fault::crash(0.into()).at(SECOND).lasting(Span::millis(100))])
+            .lasting(Span::secs(5))
+            .recovers_fully(SECOND)
+    };
+    restarted(1).assert_holds(0..3);
+    failure(restarted(50), &["a fresh cluster serves at least"]);
+}

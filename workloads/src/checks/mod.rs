@@ -3,7 +3,6 @@
 mod collection;
 mod contradiction;
 mod coverage;
-mod early_service;
 mod key_value;
 mod lock;
 mod service;
@@ -73,7 +72,6 @@ pub fn checks_never_naming<M: Machine<Call = Request, Reply = Reply>>(
     let forms = Forms::default().into_check();
     let service = service::Service::new(load.name, callers, load.calm_bound(recovery)).into_check();
     let coverage = coverage::Coverage::new(callers, load.keys).into_check();
-    let early_service = early_service::EarlyService::default().into_check();
     // The first failure counts, and a wrong result is worse than a lack of service.
     let mut all = vec![forms];
     match load.name {
@@ -87,7 +85,7 @@ pub fn checks_never_naming<M: Machine<Call = Request, Reply = Reply>>(
         Kind::Lock => all.push(lock::Holders::new(callers).into_check()),
         Kind::TxnListAppend => all.extend(transactions::checks(load, callers, recovery)),
     }
-    all.extend([service, coverage, early_service]);
+    all.extend([service, coverage]);
     all
 }
 

@@ -2,7 +2,7 @@
 
 use super::silences::Silence;
 use super::{SeenSession, Service};
-use crate::internal::FIXED_TIMING;
+use crate::internal::{Adaptation, FIXED_TIMING};
 use crate::leadership::message::{Change, RoleKey, SessionId, Ticket};
 use crate::leadership::rules::Rules;
 use crate::leadership::{Config, LeadershipProcess, RoleLog};
@@ -177,7 +177,8 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
                 && length > config.terms.beat.times(2)
                 && length < lasts
                 && !self.earlier_silences.know_later_than(&silence);
-            if is_needed && !cx.has_bug(FIXED_TIMING) {
+            if is_needed && config.log.adaptation != Adaptation::Fixed && !cx.has_bug(FIXED_TIMING)
+            {
                 cx.write_range(silence.place(), silence.records());
                 volume = Some(silence.place().volume);
             }

@@ -301,8 +301,10 @@ impl Manager {
                 self.timeouts.on_heartbeat(settings, node, gap);
             }
         } else if start > self.peers[from].start {
-            for node in config.rules.lags_to_forget(from, all).iter() {
-                self.timeouts.forget_lags(node, now);
+            self.timeouts.forget_lags(from, now);
+            if config.rules.resets_timeouts() {
+                self.timeouts = Timeouts::new(settings.nodes, now);
+                self.timeouts.reset_in = self.table.current();
             }
         }
         let dead_from = Deadline::after(now, self.timeouts.suspect(settings, from));
@@ -482,7 +484,8 @@ impl Manager {
         }
         self.timer = PeriodicTimer::arm(config, now, cx);
         self.checked_at = now;
-        let is_stalled = is_stalled(self.table.current(), self.table.stable.state.epoch);
+        let saved_in = self.table.stable.state.epoch.max(self.timeouts.reset_in);
+        let is_stalled = is_stalled(self.table.current(), saved_in);
         if self.timeouts.end_beat(config.settings(), self.needed_nodes(config), is_stalled, now) {
             self.request_echoes(config, now, cx);
         }

@@ -11,8 +11,8 @@
 //! 256 beats. A gap of twice the configured timeout was an outage, unless the peer's lag explains it.
 
 use crate::recent_peak::RecentPeak;
-use crate::recovery::Settings;
 use crate::recovery::echo::Echo;
+use crate::recovery::{Epoch, Settings};
 use crate::{Deadline, LocalTime, NodeId, NodeMap, NodeSet, Span};
 use core::mem::{replace, take};
 
@@ -40,6 +40,8 @@ pub(super) struct Timeouts {
     overdue_since: Option<LocalTime>,
     /// The step of the newest stable state that this service has seen.
     stable_step: u64,
+    /// Earlier epochs do not count as failed. Only a planted bug sets this.
+    pub(super) reset_in: Epoch,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -94,6 +96,7 @@ impl Timeouts {
             was_slow: false,
             overdue_since: None,
             stable_step: 0,
+            reset_in: Epoch(0),
         }
     }
 

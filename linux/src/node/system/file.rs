@@ -37,6 +37,10 @@ pub(super) struct ProgramsFile {
     /// The cluster runs for this long after its `first_` command. All its files are then synced, and the faults begin.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) settles_for: Option<Duration>,
+    /// Judges service by stricter rules. Enough healthy servers must serve within this time, also while others fail. And this long
+    /// after its faults, the cluster must be nearly as good as a fresh one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) recovers_fully: Option<Duration>,
     /// Regular expressions for the messages of failures. A run with such a failure is inconclusive, and is not reduced.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) known_failures: Vec<String>,

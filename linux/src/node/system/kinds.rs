@@ -99,6 +99,12 @@ impl ProgramReader<'_> {
         if file.model.is_some() && file.client.is_none() {
             self.report("model", "a model is for the transactions of a `client`");
         }
+        if file.recovers_fully.is_some() && file.client.is_none() {
+            self.report(
+                "recovers_fully",
+                "service is judged by the requests of a `client`, but the file has none",
+            );
+        }
         match &file.workload {
             Some(name) if !Kind::NAMES.contains(&name.as_str()) => {
                 let help = suggest_name(name, "the workloads", Kind::NAMES.iter().copied());

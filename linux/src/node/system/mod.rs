@@ -18,7 +18,7 @@ use crate::kernel::files::hash_folder;
 use definition::system_of;
 use file::ProgramsFile;
 use interregnum_core::Fingerprint;
-use interregnum_core::FingerprintHasher;
+use interregnum_core::{FingerprintHasher, Span};
 use interregnum_sim::check::transactions::IsolationModel;
 use interregnum_sim::registry::{AnySystem, register};
 use interregnum_sim::scenario::{LocatedMistake, ScenarioReader};
@@ -34,6 +34,7 @@ pub struct Programs {
     kinds: Vec<InstalledKind>,
     workload: Option<String>,
     model: Option<IsolationModel>,
+    recovers_fully: Option<Span>,
     hashes: Vec<(String, Fingerprint)>,
     folders: BTreeSet<PathBuf>,
 }
@@ -89,6 +90,7 @@ impl Programs {
             kinds,
             workload: file.workload,
             model: file.model,
+            recovers_fully: file.recovers_fully.map(|time| time.0),
             hashes,
             folders: reader.folders,
         })
@@ -126,7 +128,11 @@ impl Programs {
     // it, so the tests of users do not wait for that.
     #[inline]
     pub fn into_system(self) -> Box<dyn AnySystem> {
-        register(system_of(&self.kinds, self.default_workload()))
+        let mut system = system_of(&self.kinds, self.default_workload());
+        if let Some(within) = self.recovers_fully {
+            system = system.recovers_fully(within);
+        }
+        register(system)
     }
 
     fn default_workload(&self) -> Map<String, Value> {

@@ -3,9 +3,11 @@
 //! The cluster is *quiet* if it has had faults, all of them have ended, and all nodes run. From the time that the system has
 //! promised, its answers are counted. If the next fault then stops a single node, that fault is a *probe*, and its outage is
 //! measured too. Only the last measurement of a run is kept.
+//!
+//! Calls to the stopped node begin no outage. By chance, all clients may wait for that node, which is no damage of the cluster.
 
 use crate::cluster::clock::TrueTime;
-use interregnum_core::Span;
+use interregnum_core::{NodeId, NodeSet, Span};
 use std::ops::Range;
 
 /// The service in a quiet period, after the time that the cluster may need to recover.
@@ -15,6 +17,8 @@ pub(crate) struct Measurement {
     pub(crate) served_count: u64,
     /// The time of the next change after the probe, if a probe has ended the period.
     pub(crate) probed_until: Option<TrueTime>,
+    /// The longest outage since the probe.
+    pub(crate) outage: Span,
 }
 
 #[derive(Debug)]
@@ -25,8 +29,12 @@ pub(super) struct Aftermath {
     counts_from: Option<TrueTime>,
     served_count: u64,
     late_until: TrueTime,
-    /// True from a probe until the next change.
-    is_probed: bool,
+    /// The stopped node, from a probe until the next change.
+    probed: Option<NodeId>,
+    /// The nodes that have got a call since the last service.
+    called: NodeSet,
+    /// The beginning of the present outage after a probe.
+    waiting_since: Option<TrueTime>,
     /// True once data is lost or the members have changed. A fresh cluster would then be another one.
     is_altered: bool,
     pub(super) measurement: Option<Measurement>,
@@ -39,7 +47,9 @@ impl Aftermath {
             counts_from: None,
             served_count: 0,
             late_until: TrueTime::ZERO,
-            is_probed: false,
+            probed: None,
+            called: NodeSet::EMPTY,
+            waiting_since: None,
             is_altered: false,
             measurement: None,
         }
@@ -51,13 +61,13 @@ impl Aftermath {
 
     /// The outage after a probe says nothing if too few nodes are left.
     pub(super) const fn on_too_few_nodes(&mut self) {
-        self.is_probed = false;
+        self.probed = None;
     }
 
     /// Handles a delay that outlasts its fault, such as the grown timeout of a client. The cluster is not to blame for that wait.
     pub(super) fn on_delay(&mut self, until: TrueTime) {
         self.late_until = self.late_until.max(until);
-        self.is_probed = false;
+        self.probed = None;
         if let Some(from) = &mut self.counts_from
             && *from < until
         {
@@ -67,26 +77,53 @@ impl Aftermath {
     }
 
     #[inline]
+    pub(super) fn on_call(&mut self, to: NodeId, now: TrueTime) {
+        self.called.insert(to);
+        if self.probed.is_some_and(|stopped| stopped != to) {
+            self.waiting_since.get_or_insert(now);
+        }
+    }
+
+    #[inline]
+    fn end_outage(&mut self, now: TrueTime) {
+        if let Some(since) = self.waiting_since.take()
+            && let Some(measurement) = &mut self.measurement
+        {
+            measurement.outage = measurement.outage.max(now.since(since));
+        }
+    }
+
+    #[inline]
     pub(super) fn on_service(&mut self, now: TrueTime) {
+        self.called = NodeSet::EMPTY;
+        self.end_outage(now);
         if self.counts_from.is_some_and(|from| from <= now) {
             self.served_count += 1;
         }
     }
 
-    /// Handles a change of the cluster. `is_quiet` describes the cluster after it.
-    pub(super) fn on_change(&mut self, now: TrueTime, is_quiet: bool, stops_one_node: bool) {
-        if self.is_probed
+    /// Handles a change of the cluster. `is_quiet` describes the cluster after it. `stopped` is the only node that it stops.
+    pub(super) fn on_change(&mut self, now: TrueTime, is_quiet: bool, stopped: Option<NodeId>) {
+        if self.probed.is_some()
             && let Some(measurement) = &mut self.measurement
             && measurement.period.end < now
         {
             measurement.probed_until = Some(now);
-            self.is_probed = false;
+            self.probed = None;
+            self.end_outage(now);
         }
         if let Some(from) = self.counts_from.filter(|from| *from < now) {
             let served_count = self.served_count;
-            self.measurement =
-                Some(Measurement { period: from..now, served_count, probed_until: None });
-            self.is_probed = stops_one_node;
+            self.measurement = Some(Measurement {
+                period: from..now,
+                served_count,
+                probed_until: None,
+                outage: Span::ZERO,
+            });
+            self.probed = stopped;
+            let is_waiting =
+                stopped.is_some_and(|node| self.called.iter().any(|other| other != node));
+            self.waiting_since = is_waiting.then_some(now);
         }
         self.counts_from =
             (is_quiet && !self.is_altered).then(|| now.after(self.within).max(self.late_until));
@@ -96,7 +133,7 @@ impl Aftermath {
     /// Handles a fault that begins. One that begins together with a probe makes the outage no measure of a failover.
     pub(super) fn on_fault(&mut self, now: TrueTime) {
         if self.measurement.as_ref().is_some_and(|measurement| measurement.period.end == now) {
-            self.is_probed = false;
+            self.probed = None;
         }
     }
 }

@@ -48,6 +48,12 @@ struct PresentFault {
     began_at: TrueTime,
 }
 
+impl PresentFault {
+    const fn hits_clocks(&self) -> bool {
+        matches!(self.kind, Some(ChaosKind::ClockRate | ChaosKind::ClockStep))
+    }
+}
+
 #[derive(Debug)]
 struct Change {
     place: Place,
@@ -157,8 +163,11 @@ impl Disturbances {
     }
 
     pub(super) fn has_clock_fault(&self) -> bool {
-        let hits_clocks = |kind| matches!(kind, ChaosKind::ClockRate | ChaosKind::ClockStep);
-        self.faults.values().any(|fault| fault.kind.is_some_and(hits_clocks))
+        self.faults.values().any(PresentFault::hits_clocks)
+    }
+
+    pub(super) fn has_faults_beside_clocks(&self) -> bool {
+        !self.faults.values().all(PresentFault::hits_clocks)
     }
 
     /// Returns true if no present fault acts at random.

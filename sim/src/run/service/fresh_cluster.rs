@@ -8,13 +8,10 @@ use super::aftermath::Measurement;
 use crate::cluster::clock::TrueTime;
 use crate::run::latency::Outage;
 use crate::run::outcome::{Observed, Outcome};
-use crate::scenario::{CalmPhase, Duration, Fault, Network, Scenario, Target};
+use crate::scenario::{CalmPhase, Duration, Fault, Scenario, Target};
 use crate::system::FullRecovery;
 use interregnum_core::Span;
 use std::ops::Range;
-
-/// The number of fresh runs that must all be much better. Their seeds are fixed, so a replay has the same result.
-const FRESH_RUNS: u64 = 32;
 
 /// The cluster may serve this many times fewer calls than a fresh one.
 const RATE_FACTOR: u64 = 2;
@@ -33,37 +30,42 @@ pub(crate) fn probed_node(recovery: &FullRecovery, number: u64) -> Target {
     }
 }
 
-pub(crate) struct FreshCluster<'c> {
-    pub(crate) scenario: &'c Scenario,
-    /// The network of the run, which may differ from that of the scenario.
-    pub(crate) network: &'c Network,
+/// Runs a scenario with a seed. Returns `None` if the run is cancelled.
+pub(crate) type RunFresh<'r> = dyn Fn(&Scenario, u64) -> Option<Outcome> + 'r;
+
+/// The service of one run long after its faults, and all that is needed to compare it.
+pub(crate) struct Comparison {
+    /// It has the network of the run, which may differ from that of the file.
+    pub(crate) scenario: Scenario,
+    /// The first fresh run has this seed, too, because a seed may choose the pace of the clients. The others have fixed ones.
+    pub(crate) seed: u64,
+    pub(crate) fresh_runs: u64,
     pub(crate) recovery: FullRecovery,
     /// The time that a start or a recovery may take.
     pub(crate) bound: Span,
     /// The length of the shortest outage that runs record.
     pub(crate) shortest_outage: Span,
-    /// Runs a scenario with a seed. Returns `None` if the run is cancelled.
-    pub(crate) run: &'c dyn Fn(&Scenario, u64) -> Option<Outcome>,
+    pub(crate) measured: Measurement,
 }
 
-impl FreshCluster<'_> {
+impl Comparison {
     /// Describes the way in which the measured cluster is much worse than a fresh one, if it is.
-    pub(crate) fn compare(&self, measured: &Measurement, outages: &[Outage]) -> Option<String> {
-        self.compare_rate(measured).or_else(|| {
-            let probed = measured.period.end..measured.probed_until?;
-            self.compare_failover(longest_outage(outages, &probed), &probed)
-        })
+    pub(crate) fn find_damage(&self, run: &RunFresh<'_>) -> Option<String> {
+        // If a fresh cluster fails itself, other seeds find that failure with a simpler story.
+        let run_that_holds = |scenario: &Scenario, number: u64| {
+            let seed = if number == 0 { self.seed } else { number };
+            run(scenario, seed).filter(|outcome| outcome.observed == Observed::Held)
+        };
+        self.compare_rate(&run_that_holds).or_else(|| self.compare_failover(&run_that_holds))
     }
 
-    fn compare_rate(
-        &self,
-        Measurement { period, served_count, .. }: &Measurement,
-    ) -> Option<String> {
+    fn compare_rate(&self, run: &RunFresh<'_>) -> Option<String> {
+        let Measurement { period, served_count, .. } = &self.measured;
         let length = period.end.since(period.start);
         let scenario = self.scenario_with(Vec::new(), length.min(self.bound));
         let mut fewest = u64::MAX;
-        for seed in 0..FRESH_RUNS {
-            let outcome = self.run_that_holds(&scenario, seed)?;
+        for number in 0..self.fresh_runs {
+            let outcome = run(&scenario, number)?;
             let started_ns = outcome.latency.start_up.map_or(0, |start| start.until_ns());
             let served = outcome.counts.get("served").copied().unwrap_or(0);
             let served_in_length = u128::from(served) * u128::from(length.as_nanos())
@@ -81,20 +83,24 @@ impl FreshCluster<'_> {
         ))
     }
 
-    fn compare_failover(&self, outage: Span, probed: &Range<TrueTime>) -> Option<String> {
+    fn compare_failover(&self, run: &RunFresh<'_>) -> Option<String> {
+        let probed = self.measured.period.end..self.measured.probed_until?;
+        let outage = self.measured.outage;
         let mut longest = self.shortest_outage;
         let mut has_failover = false;
         // A fresh outage need not be followed to its end, and no outage begins much later than its fault.
         let length = probed.end.since(probed.start).min(outage.times(2) + self.bound);
         let at = self.bound.mul_div_ceil(1, 2);
-        let fresh_probed = TrueTime::ZERO.after(at)..TrueTime::ZERO.after(at + length);
-        for seed in 0..FRESH_RUNS {
+        for number in 0..self.fresh_runs {
             if outage <= longest.times(OUTAGE_FACTOR) {
                 return None;
             }
-            let probe = Fault::power_loss(probed_node(&self.recovery, seed)).at(at);
-            let outcome =
-                self.run_that_holds(&self.scenario_with(vec![probe], at + length), seed)?;
+            let probe = Fault::power_loss(probed_node(&self.recovery, number)).at(at);
+            let outcome = run(&self.scenario_with(vec![probe], at + length), number)?;
+            // The faults of real programs count from the time at which they are ready.
+            let calm_ns = outcome.calm_began_ns();
+            let fresh_probed =
+                TrueTime(calm_ns.saturating_sub(length.as_nanos()))..TrueTime(calm_ns);
             let fresh_outage = longest_outage(&outcome.latency.outages, &fresh_probed);
             // A probe may stop a node that all others need. That outage never ends, and would excuse any failover.
             let lacks_nodes = fresh_outage > length.mul_div_floor(9, 10)
@@ -114,16 +120,10 @@ impl FreshCluster<'_> {
         })
     }
 
-    /// Returns `None` if the fresh cluster fails itself. Other seeds find that failure with a simpler story.
-    fn run_that_holds(&self, scenario: &Scenario, seed: u64) -> Option<Outcome> {
-        (self.run)(scenario, seed).filter(|outcome| outcome.observed == Observed::Held)
-    }
-
     fn scenario_with(&self, faults: Vec<Fault>, duration: Span) -> Scenario {
         let mut scenario = Scenario {
             faults,
             chaos: None,
-            network: self.network.clone(),
             duration: Some(Duration(duration)),
             calm: CalmPhase::default(),
             ..self.scenario.clone()

@@ -22,6 +22,7 @@
 //! | `disturbances` | the present faults, the places that have changed, and the longest true delays |
 //! | `healthy_core` | the search for enough nodes outside these places |
 //! | `slow_faults` | the promise under the present slowness |
+//! | `updates` | the time without updates, for workloads that tell them from reads |
 //! | `aftermath`, `fresh_cluster` | the service long after the faults, and its comparison with that of a fresh cluster |
 //!
 //! A test states only the time of a recovery, and computes no bound. So such a **stated limit** leaves out the first start,
@@ -57,8 +58,9 @@ mod disturbances;
 mod fresh_cluster;
 mod healthy_core;
 mod slow_faults;
+mod updates;
 
-pub(crate) use fresh_cluster::{FreshCluster, probed_node};
+pub(crate) use fresh_cluster::{Comparison, RunFresh, probed_node};
 pub(crate) use healthy_core::RequiredNodes;
 
 use crate::check::{Failure, Property, PropertyCounts, Remark, Report, View};
@@ -69,6 +71,7 @@ use crate::run::faults::targets::ResolvedTarget;
 use crate::run::latency::{Latency, Outage};
 use crate::run::plan::PlannedFault;
 use crate::scenario::{ChaosKind, Members, Ratio};
+use crate::system::workload::ResultKind;
 use crate::system::{FullRecovery, SlowService, TrueDelays};
 use aftermath::{Aftermath, Measurement};
 use disturbances::{Disturbances, Place, Unsteady};
@@ -76,6 +79,7 @@ use healthy_core::healthy_core;
 use interregnum_core::{Machine, NodePart, NodeSet, ProcessId, Span};
 use litemap::LiteMap;
 use slow_faults::{ServiceUnder, SlowFaults};
+use updates::Updates;
 
 /// The highest number of outages in a report.
 const MAX_OUTAGES: usize = 4_096;
@@ -146,6 +150,9 @@ pub(crate) struct ServiceTracker<'r, M: Machine> {
     last_call_at: TrueTime,
     disturbances: Disturbances,
     slow_faults: SlowFaults,
+    updates: Updates,
+    /// The kind of the result in the present answer, if the workload has reported one.
+    pub(crate) result: Option<ResultKind>,
     /// `None` unless the system recovers fully.
     aftermath: Option<Aftermath>,
     /// The end of the last delay under slowness. After the next change, the stable period begins no earlier.
@@ -201,6 +208,8 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
             ),
             aftermath: full_recovery.map(|recovery| Aftermath::new(recovery.within)),
             slow_faults: SlowFaults::default(),
+            updates: Updates::default(),
+            result: None,
             late_until: TrueTime::ZERO,
             allowance: None,
             stopped: Vec::new(),
@@ -283,6 +292,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
         affected: &ResolvedTarget,
         now: TrueTime,
     ) {
+        self.measure_updates(now);
         self.slow_faults.on_begin(planned);
         self.disturbances.add_fault((planned.id, kind), &planned.fault, affected, now);
     }
@@ -304,6 +314,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
             }
             Event::FaultEnded { index: id, .. } => {
                 let places = self.disturbances.places_of_fault(id);
+                self.measure_updates(now);
                 self.disturbances.remove_fault(id, now);
                 self.end_stated_waits();
                 self.slow_faults.on_end(Some(id));
@@ -312,6 +323,8 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
             Event::Calm { .. } => {
                 self.is_starting = false;
                 self.slow_faults.on_end(None);
+                self.measure_updates(now);
+                self.updates.on_calm(now);
                 self.stop_judging(now);
                 vec![Place::Everywhere]
             }
@@ -338,13 +351,13 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
 
     fn follow_aftermath(&mut self, now: TrueTime, event: &Event<'_, M>) {
         let Some(aftermath) = &mut self.aftermath else { return };
-        let mut stops_one_node = false;
+        let mut stopped = None;
         match *event {
             Event::FaultBegan { kind, nodes, .. } => {
                 aftermath.on_fault(now);
                 let stops =
                     [ChaosKind::Crash.field(), ChaosKind::PowerLoss.field()].contains(&kind);
-                stops_one_node = stops && nodes.len() == 1;
+                stopped = nodes.iter().next().filter(|_| stops && nodes.len() == 1);
                 if kind == Members::CHANGE {
                     aftermath.on_lasting_damage();
                 }
@@ -355,26 +368,27 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
             _ => {}
         }
         let do_all_run = self.stopped.iter().all(|process| process.part != NodePart::MAIN);
-        aftermath.on_change(now, do_all_run && !self.disturbances.has_faults(), stops_one_node);
+        aftermath.on_change(now, do_all_run && !self.disturbances.has_faults(), stopped);
     }
 
-    /// Returns the latest service that was measured long after the faults, and all outages until now.
-    pub(crate) fn aftermath(&self, now: TrueTime) -> Option<(Measurement, Vec<Outage>)> {
-        let measurement = self.aftermath.as_ref()?.measurement.clone()?;
-        let mut outages = self.outages.clone();
-        if let Some(since) = self.waiting_since {
-            outages.push(Outage { at_ns: since.0, lasted_ns: now.since(since).as_nanos() });
-        }
-        Some((measurement, outages))
+    /// Returns the latest service that was measured long after the faults.
+    pub(crate) fn aftermath(&self) -> Option<Measurement> {
+        self.aftermath.as_ref()?.measurement.clone()
     }
 
     pub(crate) const fn guarantee(&self) -> Option<&ServiceGuarantee<'r, M>> {
         self.guarantee.as_ref()
     }
 
-    /// Returns the reason why a run under slowness is no pass, if there is one.
-    pub(crate) fn doubt(&self) -> Option<Remark> {
-        self.slow_faults.doubt()
+    /// Measures the time until now, before the faults change. Faults of clocks often last for the whole run, and would excuse any
+    /// outage.
+    fn measure_updates(&mut self, now: TrueTime) {
+        self.updates.advance(now, self.disturbances.has_faults_beside_clocks());
+    }
+
+    /// Returns the reasons why the run is no pass, although nothing has failed.
+    pub(crate) fn doubts(&mut self) -> impl Iterator<Item = Remark> + use<M> {
+        self.updates.doubt.take().into_iter().chain(self.slow_faults.doubt())
     }
 
     /// Returns the time that the system may lose from now on, because its timeouts have grown.
@@ -467,7 +481,11 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
                     && self.guarantee.as_ref().is_some_and(|it| it.has_local_clients) => {}
             Event::Asked { call, .. }
                 if self.guarantee.as_ref().is_some_and(|it| !(it.awaits_service)(call, view)) => {}
-            Event::Asked { client, .. } => {
+            Event::Asked { client, to, .. } => {
+                self.updates.on_call();
+                if let Some(aftermath) = &mut self.aftermath {
+                    aftermath.on_call(to.node, now);
+                }
                 let service = self.clients.entry(*client).or_default();
                 if self.is_judging {
                     service.waiting_since.get_or_insert(now);
@@ -493,13 +511,20 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
                 self.is_starting = false;
                 self.record_stable_period(view);
                 self.slow_faults.on_service();
-                self.disturbances.forget_changes();
                 if let Some(aftermath) = &mut self.aftermath {
                     aftermath.on_service(now);
                 }
                 self.end_stated_waits();
-                self.waiting_unchanged_since = None;
                 self.waiting_with_quorum_since = None;
+                if let Some(kind) = self.result {
+                    self.measure_updates(now);
+                    self.updates.on_result(now, kind);
+                }
+                // A core that only answers reads has not recovered fully.
+                if self.aftermath.is_none() || self.result != Some(ResultKind::Read) {
+                    self.disturbances.forget_changes();
+                    self.waiting_unchanged_since = None;
+                }
             }
             _ => {}
         }
@@ -671,10 +696,10 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
         counts.violated += 1;
         let outage = Outage { at_ns: since.0, lasted_ns: now.since(since).as_nanos() };
         let subject = if is_slow { "under this slowness the limit" } else { "the limit" };
-        let description = format!(
-            "no client was served for {outage}, although {reason}; {subject} is {}",
-            limit + allowance
-        );
+        let has_only_reads = self.waiting_since.is_none_or(|later| later > since);
+        let lack = if has_only_reads { "only reads had results" } else { "no client was served" };
+        let description =
+            format!("{lack} for {outage}, although {reason}; {subject} is {}", limit + allowance);
         report.fail(Failure::new(promise.property, description));
     }
 

@@ -10,7 +10,7 @@
 //! | `uncounted_acceptances` | the acceptances that are on a disk but do not count yet |
 
 mod history;
-mod liveness;
+pub(crate) mod liveness;
 pub(crate) mod missing_facts;
 pub(crate) mod paxos_check;
 pub(crate) mod property_judge;

@@ -212,7 +212,11 @@ impl<A: App> PropertyJudge<A> {
             PaxosEvent::SteppedDown { node, ballot } => {
                 report.highlight(Some(node), HighlightKind::Fell, format!("gave up {ballot}"));
             }
-            PaxosEvent::Calm { core: healed } => self.on_calm(now, healed),
+            PaxosEvent::Calm { core: healed } => {
+                // A system on top of the log may have further nodes.
+                let is_member = |node: &NodeId| u32::from(node.0) < self.recovery.member_count;
+                self.on_calm(now, healed.iter().filter(is_member).collect());
+            }
             _ => self.observe_disk(now, event, report),
         }
     }

@@ -13,11 +13,12 @@
 //!
 //! Safety does not depend on this file.
 
-use super::message::{Body, Ticket, Timer};
+use super::message::{Ballot, Body, Ticket, Timer};
 use super::rules::Rules;
+use super::slow_leader::{LeaderSpeed, Punctuality};
 use super::{Config, Paxos};
 use crate::consensus::App;
-use crate::internal::FIXED_TIMING;
+use crate::internal::{Adaptation, FIXED_TIMING};
 use crate::recent_peak::RecentPeak;
 use crate::{Context, NodeId, NodeMap, NodeSet};
 use alloc::collections::VecDeque;
@@ -31,7 +32,7 @@ const TICKS_BETWEEN_ASKS: u64 = 3;
 const MAX_SILENT_TICKS: u64 = 2 * TICKS_BETWEEN_ASKS + 1;
 
 /// The ticks for which a round waits for a slow leader, in addition to twice the time that a majority has needed. A leader
-/// has more work than other nodes, but a much slower one should be replaced.
+/// has more work than other nodes. `slow_leader` decides how long such waits may go on.
 const EXTRA_TICKS_FOR_LEADER: u64 = 4;
 
 /// The most questions of each node that wait for a slow disk.
@@ -39,7 +40,7 @@ const MAX_DEFERRED_ASKS: usize = 32;
 
 /// The measured speed of the other nodes and of this node's disk.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) struct Pace {
+pub(super) struct Timeouts {
     peers: NodeMap<Peer>,
     /// The number of the present tick within its round, from 1.
     pub(super) tick_of_round: u64,
@@ -49,6 +50,7 @@ pub(super) struct Pace {
     pub(super) disk_timeout: u32,
     /// The questions that wait for a sync each, oldest first.
     deferred_asks: VecDeque<DeferredAsk>,
+    leader_speed: LeaderSpeed,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -59,6 +61,7 @@ struct Peer {
     silent_ticks: u64,
     /// The ticks by which its recent answers were late.
     lag: RecentPeak<16>,
+    punctuality: Punctuality,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -70,7 +73,7 @@ struct DeferredAsk {
     arrival_tick: u64,
 }
 
-impl Pace {
+impl Timeouts {
     pub(super) fn new(node_count: u8) -> Self {
         let unheard = Peer { silent_ticks: u64::MAX, ..Peer::default() };
         Self {
@@ -79,6 +82,7 @@ impl Pace {
             majority_tick: None,
             disk_timeout: 0,
             deferred_asks: VecDeque::new(),
+            leader_speed: LeaderSpeed::NO_LEADER,
         }
     }
 
@@ -101,11 +105,39 @@ impl Pace {
     /// pause and answers all questions at once is not slow.
     fn end_tick(&mut self, tick: u64) {
         for (_, peer) in self.peers.iter_mut() {
-            if peer.silent_ticks == 0 {
-                peer.lag.add(tick - peer.answered_tick);
+            let lag = (peer.silent_ticks == 0).then(|| tick - peer.answered_tick);
+            if let Some(lag) = lag {
+                peer.lag.add(lag);
             }
+            peer.punctuality.end_tick(lag, self.tick_of_round == 1);
             peer.silent_ticks = peer.silent_ticks.saturating_add(1);
         }
+    }
+
+    /// Returns true if this round has waited for a majority, or if this node's disk is slow.
+    pub(super) fn is_own_round_slow(&self) -> bool {
+        self.majority_tick.is_some_and(|tick| tick > 1) || self.disk_timeout > 0
+    }
+
+    /// Judges the elected leader at the end of a tick. Returns true if a fast majority should replace it.
+    fn is_leader_too_slow(&mut self, elected: Ballot, me: NodeId, members: NodeSet) -> bool {
+        // The last promise may belong to a member of an earlier era.
+        if elected.is_none() || !members.contains(elected.node) {
+            return false;
+        }
+        let previous = self.leader_speed.elected;
+        if previous != elected && !previous.is_none() {
+            self.peers[previous.node].punctuality.on_replaced();
+        }
+        let peers = &self.peers;
+        let is_majority = |has_speed: fn(Punctuality) -> bool| {
+            let nodes =
+                members.iter().filter(|node| *node == me || has_speed(peers[*node].punctuality));
+            nodes.collect::<NodeSet>().is_majority_of(members)
+        };
+        let leader = peers[elected.node].punctuality;
+        self.leader_speed.end_tick(elected, leader, || is_majority(Punctuality::is_timely))
+            && is_majority(Punctuality::is_fast)
     }
 
     /// Returns the nodes that are slow, and whose answers may still come in this round.
@@ -142,33 +174,49 @@ impl Pace {
 }
 
 impl<A: App, R: Rules> Paxos<A, R> {
-    /// Returns true unless a search or a planted bug keeps the timing fixed. Each call counts as an act of that bug, so it is
+    /// Returns true unless a search, a setting or a planted bug keeps the timing fixed. Each call counts as an act of that bug, so it is
     /// made only if the answer matters.
     pub(super) fn adapts(config: &Config<R>, cx: &mut Context<'_, Self>) -> bool {
-        !config.is_searched && !cx.has_bug(FIXED_TIMING)
+        !config.is_searched && config.adaptation != Adaptation::Fixed && !cx.has_bug(FIXED_TIMING)
+    }
+
+    /// Returns true unless slow nodes may lead. As with [`Self::adapts`], a call is made only if the answer matters.
+    pub(super) fn avoids_slow_leaders(config: &Config<R>, cx: &mut Context<'_, Self>) -> bool {
+        config.adaptation == Adaptation::Full
+            && Self::adapts(config, cx)
+            && !cx.has_bug("keeps-slow-leader")
     }
 
     /// Returns true if this node's disk or some other node has recently been slow.
     #[cfg(feature = "recovery")]
     pub(crate) fn is_slow(&self) -> bool {
-        let pace = &self.election.pace;
-        pace.disk_timeout > 0 || pace.peers.iter().any(|(_, peer)| peer.lag.get() > 0)
+        let timeouts = &self.election.timeouts;
+        timeouts.disk_timeout > 0 || timeouts.peers.iter().any(|(_, peer)| peer.lag.get() > 0)
     }
 
     /// Ends a tick, and the round too unless it waits for slow nodes.
     #[inline(never)]
     pub(super) fn on_tick(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
         self.acceptor.on_tick();
-        self.election.pace.end_tick(self.election.tick);
+        self.election.timeouts.end_tick(self.election.tick);
         let me = config.me();
+        let elected = self.election.elected;
+        let mut leader = (!elected.is_none() && elected.node != me).then_some(elected.node);
+        if self.election.timeouts.is_leader_too_slow(elected, me, config.members())
+            && Self::avoids_slow_leaders(config, cx)
+        {
+            cx.probe("paxos/slow-leader-ignored");
+            self.election.ignore_answer(elected.node);
+            leader = None;
+        }
         let mut answered = self.election.answered_nodes();
         if self.is_fit_to_lead(config) {
             answered.insert(me);
         }
         let is_majority = answered.is_majority_of(config.members());
-        let elected = self.election.elected;
-        let leader = (!elected.is_none() && elected.node != me).then_some(elected.node);
-        if self.election.pace.must_wait(answered, is_majority, leader) && Self::adapts(config, cx) {
+        if self.election.timeouts.must_wait(answered, is_majority, leader)
+            && Self::adapts(config, cx)
+        {
             self.extend_round(config, cx);
         } else {
             self.on_round_end(config, cx);
@@ -178,11 +226,11 @@ impl<A: App, R: Rules> Paxos<A, R> {
     fn extend_round(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
         cx.probe("paxos/round-extended");
         self.election.tick = self.election.tick.saturating_add(1);
-        if self.election.pace.tick_of_round.is_multiple_of(TICKS_BETWEEN_ASKS) {
+        if self.election.timeouts.tick_of_round.is_multiple_of(TICKS_BETWEEN_ASKS) {
             self.send_heartbeat(config, cx);
             Self::broadcast(config, &Body::Ask { round: self.election.tick }, cx);
         }
-        self.election.pace.tick_of_round += 1;
+        self.election.timeouts.tick_of_round += 1;
         cx.arm(Timer::Round, config.settings().heartbeat);
     }
 
@@ -191,7 +239,8 @@ impl<A: App, R: Rules> Paxos<A, R> {
     pub(super) fn on_late_sync(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
         if Self::adapts(config, cx) && !cx.has_bug("gives-up-on-slow-disk") {
             cx.probe("paxos/slow-disk");
-            self.election.pace.disk_timeout = self.acceptor.stalled_tick_count.saturating_mul(2);
+            self.election.timeouts.disk_timeout =
+                self.acceptor.stalled_tick_count.saturating_mul(2);
         }
     }
 
@@ -203,7 +252,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
         round: u64,
         cx: &mut Context<'_, Self>,
     ) {
-        let asks = &mut self.election.pace.deferred_asks;
+        let asks = &mut self.election.timeouts.deferred_asks;
         if asks.len() < MAX_DEFERRED_ASKS * usize::from(config.settings().members) {
             asks.push_back(DeferredAsk { from, round, arrival_tick: self.election.tick });
             self.acceptor.sync(Ticket::Booted, cx);
@@ -212,12 +261,12 @@ impl<A: App, R: Rules> Paxos<A, R> {
 
     /// Answers the question that has waited for this sync.
     pub(super) fn answer_deferred_ask(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
-        let pace = &mut self.election.pace;
-        let Some(ask) = pace.deferred_asks.pop_front() else { return };
+        let timeouts = &mut self.election.timeouts;
+        let Some(ask) = timeouts.deferred_asks.pop_front() else { return };
         // The margin keeps a disk near its usual timeout from counting as fast and as slow in turn.
         let ticks_if_fast = u64::from(config.settings().stall_rounds.saturating_sub(2));
         if self.election.tick - ask.arrival_tick <= ticks_if_fast {
-            pace.disk_timeout = 0;
+            timeouts.disk_timeout = 0;
         }
         self.tell(config, ask.from, ask.round, cx);
     }
@@ -230,29 +279,29 @@ mod tests {
     const LEADER: NodeId = NodeId(1);
     const OTHER: NodeId = NodeId(2);
 
-    /// Returns the pace of node 0 after a tick in which both other nodes answered a question that was `lag` ticks old.
-    fn after_answers(lag: u64) -> Pace {
-        let mut pace = Pace::new(3);
-        pace.on_answer(LEADER, 100 - lag);
-        pace.on_answer(OTHER, 100 - lag);
-        pace.end_tick(100);
-        pace
+    /// Returns the timeouts of node 0 after a tick in which both other nodes answered a question that was `lag` ticks old.
+    fn after_answers(lag: u64) -> Timeouts {
+        let mut timeouts = Timeouts::new(3);
+        timeouts.on_answer(LEADER, 100 - lag);
+        timeouts.on_answer(OTHER, 100 - lag);
+        timeouts.end_tick(100);
+        timeouts
     }
 
     /// Returns the ticks of a round in which only these nodes answer, at once.
-    fn length_of_round(mut pace: Pace, answering: &[NodeId]) -> u64 {
+    fn length_of_round(mut timeouts: Timeouts, answering: &[NodeId]) -> u64 {
         let answered = answering.iter().copied().collect();
         for tick in 101..1_000 {
             for node in answering {
-                pace.on_answer(*node, tick);
+                timeouts.on_answer(*node, tick);
             }
-            pace.end_tick(tick);
-            if !pace.must_wait(answered, !answering.is_empty(), Some(LEADER)) {
+            timeouts.end_tick(tick);
+            if !timeouts.must_wait(answered, !answering.is_empty(), Some(LEADER)) {
                 break;
             }
-            pace.tick_of_round += 1;
+            timeouts.tick_of_round += 1;
         }
-        pace.tick_of_round
+        timeouts.tick_of_round
     }
 
     #[test]

@@ -9,7 +9,7 @@
 const MAX_TRIES_BETWEEN_REQUESTS: u32 = 4;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Patience {
+pub(super) struct Timeouts {
     /// The factor by which the configured tries are multiplied.
     pub(super) factor: u32,
     /// The numbers of the first and the last round that were given up, since a write succeeded or the factor grew.
@@ -18,7 +18,7 @@ pub(super) struct Patience {
     grown_after: u32,
 }
 
-impl Patience {
+impl Timeouts {
     pub(super) const fn new() -> Self {
         Self { factor: 1, given_up: None, grown_after: 0 }
     }

@@ -1,0 +1,235 @@
+//! A part of V1: a fast majority replaces a slow leader.
+//!
+//! The check measures the true delays of the election's messages while `delay` is the only kind of fault. The leader is *slow*
+//! if each of its answers takes longer than the mean heartbeat round. It must then be replaced if all other nodes have normal
+//! delays, and form a majority.
+//!
+//! A leader that was fast at its election, and was hit by a fault soon after, may stay. Its followers cannot tell that from an
+//! overload, which would hit each successor, too.
+
+use crate::PaxosSettings;
+use crate::properties::V1;
+use interregnum_core::consensus::App;
+use interregnum_core::paxos::{Ballot, Body, Message};
+use interregnum_core::{NodeMap, Ppm};
+use interregnum_sim::cluster::event::MessageId;
+use interregnum_sim::prelude::*;
+use interregnum_sim::scenario::Scenario;
+use std::collections::BTreeMap;
+
+/// The rounds within which a slow leader must be replaced. A majority needs up to 48 of them to prove that it is fast.
+const ROUNDS_UNTIL_REPLACED: u64 = 64;
+
+/// The rounds after an election in which a slowness may be an overload.
+const ROUNDS_OF_NEW_LEADER: u64 = 72;
+
+/// The rounds for which a node must have been slow, so that all others know that.
+const ROUNDS_UNTIL_KNOWN: u64 = 8;
+
+/// The fewest rounds in which nodes can learn that another one is fast.
+const ROUNDS_UNTIL_FAST: u64 = 12;
+
+pub(crate) struct SlowLeaderCheck {
+    limits: Limits,
+    /// For each present fault, true if it is a `delay`.
+    faults: BTreeMap<u32, bool>,
+    /// True once a node may be unable to lead, and in the calm phase.
+    is_over: bool,
+    is_measuring: bool,
+    changed_at: TrueTime,
+    sent_at: BTreeMap<MessageId, TrueTime>,
+    nodes: NodeMap<NodeDelays>,
+    reign: Option<Reign>,
+}
+
+struct Limits {
+    shortest_round: Span,
+    longest_round: Span,
+    normal_delay: Span,
+    slow_delay: Span,
+    replacement: Span,
+}
+
+#[derive(Clone, Copy, Default)]
+struct NodeDelays {
+    /// The time since which all answers of the node were slow.
+    slow_since: Option<TrueTime>,
+    /// The last time at which a message between this node and another follower had more than a normal delay.
+    delayed_at: TrueTime,
+    answered_at: TrueTime,
+    /// The time of its last heartbeat as the leader.
+    led_at: Option<TrueTime>,
+}
+
+struct Reign {
+    ballot: Ballot,
+    began_at: TrueTime,
+    was_fast: bool,
+    may_seem_overloaded: bool,
+}
+
+impl SlowLeaderCheck {
+    pub(crate) fn new(settings: &PaxosSettings, scenario: &Scenario) -> Self {
+        let round = settings.heartbeat_range(scenario);
+        let clock_error = Ppm(scenario.clocks.rate_ppm.min(500_000));
+        let grant = settings.lease.map_or(Span::ZERO, |lease| lease.grant.0);
+        let limits = Limits {
+            shortest_round: round
+                .min
+                .mul_div_floor(1_000_000, 1_000_000 + u64::from(clock_error.0)),
+            longest_round: clock_error.longest_real_time(round.max),
+            normal_delay: scenario.network.delay.longest(),
+            slow_delay: clock_error.longest_real_time((round.min + round.max).mul_div_ceil(1, 2)),
+            replacement: clock_error
+                .longest_real_time(round.max.times(ROUNDS_UNTIL_REPLACED) + grant),
+        };
+        Self {
+            limits,
+            faults: BTreeMap::new(),
+            is_over: false,
+            is_measuring: false,
+            changed_at: TrueTime::ZERO,
+            sent_at: BTreeMap::new(),
+            nodes: NodeMap::new(scenario.cluster.nodes, |_| NodeDelays::default()),
+            reign: None,
+        }
+    }
+
+    fn on_change(&mut self, now: TrueTime) {
+        let has_only_delays = self.faults.values().all(|is_delay| *is_delay);
+        self.is_measuring = !self.is_over && !self.faults.is_empty() && has_only_delays;
+        self.changed_at = now;
+        if !self.is_measuring {
+            self.sent_at.clear();
+            for (_, node) in self.nodes.iter_mut() {
+                node.slow_since = None;
+            }
+        }
+        if let Some(reign) = &mut self.reign
+            && now.since(reign.began_at) <= self.limits.longest_round.times(ROUNDS_OF_NEW_LEADER)
+        {
+            reign.may_seem_overloaded |= reign.was_fast;
+        }
+    }
+
+    fn on_answer(&mut self, from: NodeId, to: NodeId, delay: Span, now: TrueTime) {
+        let sender = &mut self.nodes[from];
+        sender.answered_at = now;
+        if delay >= self.limits.slow_delay {
+            sender.slow_since.get_or_insert(now);
+        } else {
+            sender.slow_since = None;
+        }
+        let leader = self.reign.as_ref().map(|reign| reign.ballot.node);
+        if delay > self.limits.normal_delay && leader != Some(from) && leader != Some(to) {
+            self.nodes[from].delayed_at = now;
+            self.nodes[to].delayed_at = now;
+        }
+    }
+
+    fn begin_reign(&mut self, ballot: Ballot, now: TrueTime) {
+        let known_time = self.limits.longest_round.times(ROUNDS_UNTIL_KNOWN);
+        let leader = self.nodes[ballot.node];
+        let was_slow = leader.slow_since.is_some_and(|since| now.since(since) > known_time);
+        // After the start, and after an earlier leadership, a node must first prove that it is fast.
+        let proving_time = now.since(leader.led_at.unwrap_or(TrueTime::ZERO));
+        let was_fast =
+            !was_slow && proving_time > self.limits.shortest_round.times(ROUNDS_UNTIL_FAST);
+        let may_seem_overloaded = was_fast && !self.faults.is_empty();
+        self.reign = Some(Reign { ballot, began_at: now, was_fast, may_seem_overloaded });
+    }
+
+    /// Returns a failure if the leader, which sends a heartbeat now, should have been replaced.
+    fn judge_leader(&self, now: TrueTime, member_count: u32) -> Option<Failure> {
+        let reign = self.reign.as_ref().filter(|reign| !reign.may_seem_overloaded)?;
+        let leader = reign.ballot.node;
+        let mut since = self.nodes[leader].slow_since?.max(self.changed_at).max(reign.began_at);
+        let mut others = NodeSet::EMPTY;
+        for (node, delays) in self.nodes.iter() {
+            if node != leader && delays.answered_at > self.changed_at {
+                others.insert(node);
+                since = since.max(delays.delayed_at);
+            }
+        }
+        let Limits { slow_delay, replacement, .. } = self.limits;
+        if others.len() <= member_count / 2 || now.since(since) <= replacement {
+            return None;
+        }
+        let description = format!(
+            "{leader} still leads, although each of its answers since {since} took at least {slow_delay}, and {others} are fast; \
+             a slow leader must be replaced within {replacement}"
+        );
+        let mut failure = Failure::new(&V1, description);
+        failure.nodes.insert(leader);
+        Some(failure)
+    }
+}
+
+impl<A: App, M: Machine<Message = Message<A>>> CheckRule<M> for SlowLeaderCheck {
+    const PROPERTIES: &[Property] = &[V1];
+    const EVENTS: EventKinds = EventKinds::of(&[
+        EventKind::Sent,
+        EventKind::Delivered,
+        EventKind::Dropped,
+        EventKind::FaultBegan,
+        EventKind::FaultEnded,
+        EventKind::Booted,
+        EventKind::Halted,
+        EventKind::Damaged,
+        EventKind::Replaced,
+        EventKind::Calm,
+    ]);
+
+    #[inline]
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
+        let now = view.now();
+        match *event {
+            Event::Sent { id, message, .. } => match message.body {
+                Body::Heartbeat { ballot, .. } => {
+                    if self.reign.as_ref().is_none_or(|reign| reign.ballot < ballot) {
+                        self.begin_reign(ballot, now);
+                    }
+                    let is_newest = self.reign.as_ref().is_some_and(|it| it.ballot == ballot);
+                    if is_newest {
+                        self.nodes[ballot.node].led_at = Some(now);
+                    }
+                    if self.is_measuring
+                        && is_newest
+                        && let Some(failure) = self.judge_leader(now, view.nodes().len())
+                    {
+                        judge.exercised(&V1);
+                        judge.fail(failure);
+                    }
+                }
+                Body::Tell { .. } if self.is_measuring => _ = self.sent_at.insert(id, now),
+                _ => {}
+            },
+            Event::Delivered { id, from, to, .. } => {
+                if self.is_measuring
+                    && let Some(sent_at) = self.sent_at.remove(&id)
+                {
+                    self.on_answer(from.node, to.node, now.since(sent_at), now);
+                }
+            }
+            // A lost message keeps a node from proving that it is fast.
+            Event::Dropped { id, .. } if self.is_measuring => {
+                self.sent_at.remove(&id);
+                self.changed_at = now;
+            }
+            Event::Dropped { .. } => {}
+            Event::FaultBegan { index, kind, .. } => {
+                self.faults.insert(index, kind == ChaosKind::Delay.field());
+                self.on_change(now);
+            }
+            Event::FaultEnded { index, .. } => {
+                self.faults.remove(&index);
+                self.on_change(now);
+            }
+            Event::Booted { .. } => self.on_change(now),
+            _ => {
+                self.is_over = true;
+                self.on_change(now);
+            }
+        }
+    }
+}

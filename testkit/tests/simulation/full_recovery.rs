@@ -1,0 +1,62 @@
+//! The rules of `recovers_fully`. Each wrong protocol here keeps the promise of `serves_within`.
+
+use super::*;
+
+const LIMIT: Span = Span::secs(1);
+
+fn served(script: Script) -> Simulation<Node> {
+    simulation(3, script)
+        .clients(3, |_| ())
+        .invariant("true", (), |(), _| true)
+        .serves_within(LIMIT)
+}
+
+fn answer(_: &mut Node, input: Input<Node>, cx: &mut Context<'_, Node>) {
+    if let Input::Call { id, .. } = input {
+        cx.reply(id, 0);
+    }
+}
+
+#[test]
+fn a_node_that_keeps_restarting_is_no_excuse() {
+    // Each restart of a node keeps the others from answering for half a second.
+    let script: Script = |node, input, cx| match input {
+        Input::Timer(()) if node.number == 1 && cx.life() > Life(1) => {
+            cx.broadcast(NodeSet::first(3), 0)
+        }
+        Input::Message { from, .. } => drop(node.received.insert(from.node, node.number + 25)),
+        _ if cx.me().node != NodeId(2)
+            && node.received.values().all(|until| *until <= node.number) =>
+        {
+            answer(node, input, cx)
+        }
+        _ => {}
+    };
+    let restart = |number: u64| {
+        Fault::crash(2.into()).at(Span::millis(300 * number)).lasting(Span::millis(100))
+    };
+    let flapping = |script| served(script).faults((1..20).map(restart)).lasting(Span::secs(6));
+    flapping(script).assert_holds(0..3);
+    failure(flapping(script).recovers_fully(LIMIT), 0..3, &["{n0, n1} are enough to serve"]);
+    flapping(answer).recovers_fully(LIMIT).assert_holds(0..3);
+}
+
+#[test]
+#[ignore = "needs several seconds"]
+fn random_faults_show_a_cluster_that_stays_slow() {
+    let script: Script = |node, input, cx| match input {
+        Input::Call { id, .. } if cx.life() > Life(1) => {
+            drop(node.received.insert(NodeId(0), id.0))
+        }
+        Input::Timer(()) if node.number % 10 == 0 => {
+            if let Some(id) = node.received.remove(&NodeId(0)) {
+                cx.reply(CallId(id), 0);
+            }
+        }
+        _ => answer(node, input, cx),
+    };
+    let busy = |script| served(script).client_times(Span::millis(5), Span::millis(300));
+    busy(script).assert_holds(0..200);
+    failure(busy(script).recovers_fully(LIMIT), 0..200, &["a fresh cluster serves at least"]);
+    busy(answer).recovers_fully(LIMIT).assert_holds(0..200);
+}

@@ -1,0 +1,56 @@
+//! The field `recovers_fully` of a programs file.
+
+use super::*;
+
+/// Returns a folder whose client runs this line of a script before each request, and is restarted once.
+fn restarted_client(line: &str) -> Folder {
+    let folder = Folder::with_client(SOUND);
+    let script = include_str!("client.sh")
+        .replace("touch elements", "[ ! -e elements ] || restarted=1; touch elements")
+        .replace("    src=", &format!("    {line}\n    src="));
+    folder.write("client.sh", script);
+    folder.edit("power.json", |scenario| {
+        scenario["faults"] =
+            json!([{ "at": "600ms", "for": "10ms", "crash": { "target": "client" } }]);
+        scenario["workload"]["pause"] = json!("20ms");
+        scenario["duration"] = json!("6s");
+    });
+    folder
+}
+
+fn with_full_recovery(folder: Folder) -> Folder {
+    folder.edit("p.json", |file| file["recovers_fully"] = json!("2s"));
+    folder
+}
+
+const RUN: &str = "run power.json --programs p.json --reduction 0%";
+
+#[test]
+#[ignore = "needs several seconds"]
+fn a_program_that_is_slow_after_a_restart_fails() {
+    let slow = restarted_client(r#"[ -z "$restarted" ] || sleep 0.2"#);
+    slow.run(RUN, 0);
+    assert_has(&with_full_recovery(slow).run(RUN, 1).stdout, "a fresh cluster serves at least");
+    with_full_recovery(restarted_client("")).run(&format!("{RUN} --verify"), 0);
+}
+
+#[test]
+#[ignore = "needs several seconds"]
+fn reads_alone_are_no_service() {
+    let refusal =
+        r#"*'"add"'*) if [ -n "$restarted" ]; then reply='"type":"error","code":11'; else"#;
+    let folder = with_full_recovery(restarted_client(""));
+    let script = fs::read_to_string(folder.0.path().join("client.sh")).unwrap();
+    let script =
+        script.replace(r#"*'"add"'*)"#, refusal).replace(r#""add_ok"'"#, r#""add_ok"'; fi"#);
+    folder.write("client.sh", script);
+    folder.edit("power.json", |scenario| scenario["duration"] = json!("30s"));
+    assert_has(&folder.run(RUN, 1).stdout, "only reads had results");
+}
+
+#[test]
+fn a_file_without_a_client_is_refused() {
+    let folder = with_full_recovery(Folder::with_client(SOUND));
+    folder.edit("p.json", |file| drop(file.as_object_mut().unwrap().remove("client")));
+    assert_has(&folder.run("run --programs p.json", 2).stderr, "the requests of a `client`");
+}
