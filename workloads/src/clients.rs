@@ -397,10 +397,10 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
             _ => {}
         }
         if reply.is_result_of(request) {
-            context.report_result(if request.is_read() {
-                ResultKind::Read
-            } else {
-                ResultKind::Update
+            context.report_result(match request {
+                _ if request.is_read() => ResultKind::Read,
+                Request::Cas { .. } if !reply.is_update() => ResultKind::Mismatch,
+                _ => ResultKind::Update,
             });
             if is_calm && self.callers.are_local() {
                 self.turn += 1;

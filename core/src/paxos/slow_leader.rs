@@ -5,6 +5,7 @@
 //!
 //! A leader has more work than other nodes, so its slowness may come from its role. Each successor would then be as slow, and
 //! elections would only add outages. So a node keeps a leader that was fast until its election and became slow right after it.
+//! That may also be chance, so the node tries another leader later, and waits twice as long each time.
 //!
 //! Safety does not depend on this file.
 
@@ -30,6 +31,10 @@ const TICKS_OF_ELECTION: u8 = 4;
 
 /// The ticks after an election in which a slowness counts as overload.
 const TICKS_UNTIL_OVERLOAD: u8 = 64;
+
+/// The ticks for which the first overloaded leader is kept. With the default heartbeat, that is a minute.
+const FIRST_OVERLOAD_TICKS: u32 = 600;
+const MAX_DOUBLINGS: u8 = 10;
 
 /// The punctuality of another node's answers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -90,12 +95,15 @@ pub(super) struct LeaderSpeed {
     pub(super) elected: Ballot,
     /// The further ticks in which a slowness of this leader counts as overload.
     new_leader_ticks: u8,
-    is_overloaded: bool,
+    /// The further ticks for which this leader is kept as overloaded.
+    overload_ticks: u32,
+    /// The number of leaders that have stayed overloaded for all their ticks, since a leader was last fast for long.
+    overload_count: u8,
 }
 
 impl LeaderSpeed {
     pub(super) const NO_LEADER: Self =
-        Self { elected: Ballot::NONE, new_leader_ticks: 0, is_overloaded: false };
+        Self { elected: Ballot::NONE, new_leader_ticks: 0, overload_ticks: 0, overload_count: 0 };
 
     /// Ends a tick. Returns true if the leader is slow, and no overload explains that.
     #[inline]
@@ -108,19 +116,24 @@ impl LeaderSpeed {
         if elected != self.elected {
             let was_fast = leader.recently_fast_ticks > 0;
             let new_leader_ticks = if was_fast { TICKS_UNTIL_OVERLOAD } else { 0 };
-            *self = Self { elected, new_leader_ticks, is_overloaded: false };
+            *self = Self { elected, new_leader_ticks, overload_ticks: 0, ..*self };
         }
         self.new_leader_ticks = self.new_leader_ticks.saturating_sub(1);
         if leader.timely_answers >= ANSWERS_AFTER_OVERLOAD {
-            self.is_overloaded = false;
+            self.overload_ticks = 0;
+            self.overload_count = 0;
         }
+        if self.overload_ticks == 1 {
+            self.overload_count = (self.overload_count + 1).min(MAX_DOUBLINGS);
+        }
+        self.overload_ticks = self.overload_ticks.saturating_sub(1);
         if !leader.is_slow() {
             return false;
         }
         if self.new_leader_ticks > 0 && is_majority_timely() {
-            self.is_overloaded = true;
+            self.overload_ticks = FIRST_OVERLOAD_TICKS << self.overload_count;
         }
-        !self.is_overloaded
+        self.overload_ticks == 0
     }
 }
 
@@ -156,8 +169,9 @@ mod tests {
     }
 
     #[test]
-    fn an_overloaded_leader_stays() {
-        assert!(!is_replaced(&[0; 20], &[1; 200]));
+    fn an_overloaded_leader_stays_for_some_time() {
+        assert!(!is_replaced(&[0; 20], &[1; 600]));
+        assert!(is_replaced(&[0; 20], &[1; 700]));
         assert!(is_replaced(&[0; 20], &[&[1; 20][..], &[0; 128], &[1; 5]].concat()));
     }
 

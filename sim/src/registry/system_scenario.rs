@@ -9,7 +9,7 @@ use crate::registry::live::{
 };
 use crate::registry::{PreparedScenario, warnings};
 use crate::run::configured_system::WithSetup;
-use crate::run::monitor::{Cancelled, Monitor, NoMonitor};
+use crate::run::monitor::{Cancelled, CancelledWith, Monitor, NoMonitor};
 use crate::run::outcome::Outcome;
 use crate::run::programs::programs_of;
 use crate::run::staging::{StagedDeployment, stage};
@@ -24,6 +24,7 @@ use crate::system::{RandomSettings, Recommendation, RunTotals, Setup, System, Ti
 use interregnum_core::encoded::EncodableMachine;
 use interregnum_core::{LocalTime, NodeSet, Span};
 use schemars::{Schema, schema_for};
+use std::cell::Cell;
 use std::sync::{Arc, OnceLock};
 
 /// The largest number of attempts to find random settings that the system accepts.
@@ -231,9 +232,16 @@ impl<S: System> SystemScenario<S> {
         let profile = Profile::of(&*self.system);
         let run_here: &trials::RunHere<'_> =
             &|seed, fork, recorder| self.run_here(seed, fork, recorder, monitor);
-        trials::isolated(&*system, profile, (seed, fork), recorder, run_here, &|scenario, seed| {
-            self.prepare_other(scenario)?.run_seed(seed, None, None, monitor).ok()
-        })
+        let cancellation = Cell::new(None);
+        let run_fresh = |scenario: &Scenario, seed, fork| {
+            let result =
+                self.prepare_other(scenario)?.run_seed(seed, fork, None, &CancelledWith(monitor));
+            result.inspect_err(|cancelled| cancellation.set(Some(*cancelled))).ok()
+        };
+        let outcome =
+            trials::isolated(&*system, profile, (seed, fork), recorder, run_here, &run_fresh)?;
+        // Without its comparison, the run has no verdict.
+        cancellation.get().map_or(Ok(outcome), Err)
     }
 
     /// Runs the scenario with the random settings that `seed` chooses, or replays its history if it has one.

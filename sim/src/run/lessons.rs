@@ -1,7 +1,8 @@
 //! Makes a run again when a machine has learnt too late what it should have known, such as the place of an endless loop.
 //!
 //! The machine adds a *lesson*, and refuses the run. The next attempt has all lessons so far. It must be the same as the
-//! previous one up to the refusal, because a recorder gets each line only once.
+//! previous one up to the refusal, because a recorder gets each line only once. A comparison with a fresh cluster
+//! can cause another attempt, too (`trials`).
 
 use std::any::Any;
 use std::cell::{Cell, RefCell};

@@ -97,6 +97,9 @@ const CANCEL_CHECK_INTERVAL: u64 = 1 << 10;
 /// The time between two looks at real programs that are still starting or stopping.
 const POLL_INTERVAL: Span = Span::millis(10);
 
+/// The nodes of client programs that a healthy core needs. One is too few, because it may be a client that only reads.
+const CLIENTS_OF_CORE: u32 = 2;
+
 /// The state of one run.
 struct Run<'r, S: System> {
     system: &'r S,
@@ -183,6 +186,7 @@ fn service_guarantee<'r, S: System>(
 ) -> ServiceGuarantee<'r, S::Process> {
     let shortest = shortest_outage_in(setup.scenario).max(system.answers_within(setup));
     let limit = setup.scenario.expect.unserved;
+    let recovers_fully = system.recovers_fully(setup).is_some();
     ServiceGuarantee {
         property: system.service(),
         bound: system.calm_bound(setup),
@@ -197,7 +201,7 @@ fn service_guarantee<'r, S: System>(
         network_loss: plan.network.loss,
         awaits_service: S::awaits_service,
         has_local_clients: system.membership().is_some_and(|it| it.has_local_clients()),
-        required_nodes: Box::new(|view, sets, unsteady| RequiredNodes {
+        required_nodes: Box::new(move |view, sets, unsteady| RequiredNodes {
             serving: match system.membership() {
                 Some(membership) if !sets.is_empty() => {
                     sets.iter().map(|set| membership.core_of(*set, view)).collect()
@@ -205,7 +209,11 @@ fn service_guarantee<'r, S: System>(
                 _ => {
                     let mut sets = vec![system.serving_without(setup, unsteady, view)];
                     for kind in system.node_kinds() {
-                        sets.push(kind.sufficient_sets());
+                        let mut of_kind = kind.sufficient_sets();
+                        if kind.is_client && recovers_fully {
+                            of_kind.at_least = of_kind.at_least.min(CLIENTS_OF_CORE);
+                        }
+                        sets.push(of_kind);
                     }
                     sets
                 }
@@ -385,7 +393,10 @@ impl<'r, S: System> Run<'r, S> {
                 self.timeline.observers.service.recheck_quorum(view);
             }
         }
-        if self.awaits_comparison {
+        if self.awaits_comparison
+            && let Some(tracer) = &self.timeline.observers.tracer
+        {
+            tracer.end_attempt();
             return Err(self.cancelled());
         }
         if self.timeline.observers.failure.is_none() {
@@ -580,14 +591,15 @@ impl<'r, S: System> Run<'r, S> {
             measured,
         };
         let damage = if self.profile.nests_runs {
-            comparison.find_damage(&|scenario, seed| {
+            comparison.find_damage(&|scenario, seed, fork| {
                 let setup = Setup { scenario, settings, load, mutant };
-                run(self.system, &setup, Survey::EMPTY, seed, None, None, &NoMonitor).ok()
+                run(self.system, &setup, Survey::EMPTY, seed, fork, None, &NoMonitor).ok()
             })
         } else if let Poll::Ready(damage) = trials::compare_outside(comparison) {
             damage
         } else {
-            self.awaits_comparison = true;
+            // A recorder cannot take back the lines of a calm phase that the comparison may cut off.
+            self.awaits_comparison = observers.tracer.is_some();
             None
         };
         if let Some(description) = damage {

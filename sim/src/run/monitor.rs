@@ -44,6 +44,17 @@ impl Monitor for NoMonitor {
     fn finished(&self, _: &Outcome) {}
 }
 
+/// The monitor of a hidden run. It passes on only the cancellation of another monitor.
+pub(crate) struct CancelledWith<'m>(pub(crate) &'m dyn Monitor);
+
+impl Monitor for CancelledWith<'_> {
+    fn is_cancelled(&self) -> bool {
+        self.0.is_cancelled()
+    }
+
+    fn finished(&self, _: &Outcome) {}
+}
+
 /// The error of a cancelled run. Such a run is not reproducible, so it says nothing about the system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cancelled {

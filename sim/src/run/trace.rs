@@ -161,12 +161,17 @@ pub(crate) struct Tracer<'r, M: Machine> {
 impl<M: Machine> Drop for Tracer<'_, M> {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            TRACED_LINES.set(self.line_count.max(self.known_line_count));
+            self.end_attempt();
         }
     }
 }
 
 impl<'r, M: Machine> Tracer<'r, M> {
+    /// Keeps the next attempt at this run from giving the recorder the same lines again.
+    pub(crate) fn end_attempt(&self) {
+        TRACED_LINES.set(self.line_count.max(self.known_line_count));
+    }
+
     /// Returns true if the recorder has already got all that happens now.
     pub(crate) const fn is_repeating(&self) -> bool {
         self.line_count < self.known_line_count

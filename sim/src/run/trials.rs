@@ -6,7 +6,7 @@
 //! | [survey](super::survey) | Random faults must outlast an election of real servers, and wait for events that occur. | about half of the time of the faults and a calm phase, once for each scenario and each role that is tried |
 //! | [rehearsal of seed 0](isolated) | Values that a tokio program sets only once must not depend on the first seed of the process. | one run for each test of tokio programs, or two if it is refused |
 //! | [rehearsal of the seed](isolated) | The first use of a `static` must not be part of a real run. The logs of `INTERREGNUM_LOG` come from such a run, too. | one run for each test of tokio programs, and one for its logs |
-//! | [fresh cluster](super::service) | A system that recovers fully must be as good after its faults as without them. | usually two short runs, and at most 64, only after a long time without faults; a run of tokio programs or real programs is then [made twice](compare_outside) |
+//! | [fresh cluster](super::service) | A system that recovers fully must be as good after its faults as without them. | usually two short runs, and at most 64, only after a long time without faults; a run of tokio programs or real programs may then be [made twice](compare_outside) |
 //! | [further attempt](super::lessons) | A machine has learnt too late what it needed, such as the place of a spin loop. | at most eight runs, only after a refusal |
 
 use super::WALL_CLOCK_READ;
@@ -95,8 +95,8 @@ thread_local! {
     static OUTSIDE_COMPARISON: RefCell<OutsideComparison> = const { RefCell::new(OutsideComparison::Skipped) };
 }
 
-/// Returns the result of [`Comparison::find_damage`] for the run in this thread. If it is pending, the run must end at once.
-/// [`isolated`] then makes the comparison, and another attempt at the run.
+/// Returns the result of [`Comparison::find_damage`] for the run in this thread. If it is pending, [`isolated`] makes the
+/// comparison after this attempt. Another attempt follows if the cluster is damaged, or if this one has cancelled itself.
 pub(super) fn compare_outside(comparison: Comparison) -> Poll<Option<String>> {
     OUTSIDE_COMPARISON.with_borrow_mut(|state| match state {
         OutsideComparison::Skipped => Poll::Ready(None),
@@ -139,7 +139,11 @@ pub(crate) fn isolated<Message>(
         };
         system.isolate(seed, &|| rehearse(seed, fork), &mut as_silent_as_here(run));
         if let OutsideComparison::Requested(requested) = &comparison {
-            comparison = OutsideComparison::Made(requested.find_damage(run_fresh));
+            let damage = requested.find_damage(run_fresh);
+            if let (None, Some(Ok(outcome))) = (&damage, result.take()) {
+                return Ok(outcome);
+            }
+            comparison = OutsideComparison::Made(damage);
         } else if let Some(result) = result {
             return result;
         }

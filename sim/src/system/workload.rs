@@ -96,6 +96,8 @@ pub struct ClientContext<'a, M: Machine> {
 pub enum ResultKind {
     /// The request changes nothing.
     Read,
+    /// An update that has changed nothing, such as a compare-and-set that has found another value.
+    Mismatch,
     /// Any other request.
     Update,
 }

@@ -67,12 +67,15 @@ pub(crate) fn judge(program: &Program, args: &JudgeArgs, io: &mut Io) -> CliResu
     let loaded = super::load_scenario(program, &path, io).ok_or("nothing was judged")?;
     let system = program.registry.find(&loaded.scenario.system);
     let system = system.ok_or("the system is not known")?;
-    let (scenario, caveats) = without_unjudged_parts(system, &loaded.scenario);
+    let (mut scenario, caveats) = without_unjudged_parts(system, &loaded.scenario);
+    let cluster = ClusterFolder::read(&args.folder)?;
+    if cluster.keeps_slow_leader && ["paxos", "leadership"].contains(&system.id()) {
+        scenario.settings.entry("timeouts").or_insert("keeps-slow-leader".into());
+    }
     let prepared = system.prepare(&scenario).map_err(|mistakes| {
         mistakes.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ")
     })?;
     let live = prepared.live().ok_or_else(|| super::unsupported_message(&scenario))?;
-    let cluster = ClusterFolder::read(&args.folder)?;
     let processes = cluster.settings.processes.keys();
     let recordings: Result<Vec<_>, _> =
         processes.map(|id| read_recording(&data_folder(&args.folder, *id), *id)).collect();

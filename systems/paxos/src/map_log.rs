@@ -8,8 +8,10 @@ use crate::checks::paxos_check::LogChecks;
 use crate::eras::{self, AnyEra, ErasCheck};
 use crate::evidence::PaxosAlone;
 use crate::faults::targets;
+use crate::internal::adaptation_in;
 use crate::{KvLoad, PaxosSettings, Planted, stack};
 use interregnum_core::consensus::Consensus;
+use interregnum_core::internal::Adaptation;
 use interregnum_core::kv::Kv;
 use interregnum_core::paxos::eras::{Stoppable, Ticket};
 use interregnum_core::paxos::{Call, Eras, Paxos, record};
@@ -52,7 +54,8 @@ impl MapLog for Paxos<Kv, Planted> {
         let mut checks =
             LogChecks::<_, PaxosAlone<Kv>>::new(settings, Some(load), scenario).into_checks();
         // A search has no time.
-        if scenario.explore.is_none() && scenario.choices.is_none() {
+        let is_searched = scenario.explore.is_some() || scenario.choices.is_some();
+        if !is_searched && adaptation_in(scenario) == Adaptation::Full {
             checks.push(SlowLeaderCheck::new(settings, scenario).into_check());
         }
         checks

@@ -108,8 +108,8 @@ pub const V1: Property = Property {
               snapshot. Soon after, a command is chosen and every client is answered. If the leader has too little \
               room for the workload, it may refuse a client as long as it serves others. Once no fault has begun or \
               ended for longer than the bound for a leader, no other node takes over; after the faults, each member that \
-              is not healed excuses one election. A leader whose answers take longer than a mean round is replaced within \
-              (64 T + G)/(1 - rho) if the other nodes are a fast majority",
+              is not healed excuses one election. A leader whose answers mostly take longer than T is replaced within \
+              (64 T + G)/(1 - rho) if all other nodes are fast, unless a fault came right after its election",
     kind: PropertyKind::Liveness,
 };
 

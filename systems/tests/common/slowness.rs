@@ -116,6 +116,8 @@ fn a_fast_majority_replaces_its_slow_leader_for_good() {
 #[test]
 fn the_setting_of_timeouts_gives_the_runs_of_the_planted_bugs() {
     let scenario = from_file(include_str!("../../../scenarios/audit/paxos/keeps-slow-leader.json"));
+    // The run ends before the planted bugs are caught.
+    let scenario = with(&scenario, "duration", json!("14s"));
     let sound = with(&scenario, "mutant", Value::Null);
     for (bug, timeouts) in [("keeps-slow-leader", "keeps-slow-leader"), ("fixed-timing", "fixed")] {
         let planted = judged(&with(&scenario, "mutant", json!(format!("paxos/{bug}"))), 1).0;

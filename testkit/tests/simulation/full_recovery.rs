@@ -24,7 +24,7 @@ fn a_node_that_keeps_restarting_is_no_excuse() {
         Input::Timer(()) if node.number == 1 && cx.life() > Life(1) => {
             cx.broadcast(NodeSet::first(3), 0)
         }
-        Input::Message { from, .. } => drop(node.received.insert(from.node, node.number + 25)),
+        Input::Message { from, .. } => _ = node.received.insert(from.node, node.number + 25),
         _ if cx.me().node != NodeId(2)
             && node.received.values().all(|until| *until <= node.number) =>
         {
@@ -45,9 +45,7 @@ fn a_node_that_keeps_restarting_is_no_excuse() {
 #[ignore = "needs several seconds"]
 fn random_faults_show_a_cluster_that_stays_slow() {
     let script: Script = |node, input, cx| match input {
-        Input::Call { id, .. } if cx.life() > Life(1) => {
-            drop(node.received.insert(NodeId(0), id.0))
-        }
+        Input::Call { id, .. } if cx.life() > Life(1) => _ = node.received.insert(NodeId(0), id.0),
         Input::Timer(()) if node.number % 10 == 0 => {
             if let Some(id) = node.received.remove(&NodeId(0)) {
                 cx.reply(CallId(id), 0);

@@ -2,6 +2,8 @@
 
 use super::*;
 use crate::sockets::{pair, really};
+use interregnum_sim::run::outcome::TraceLine;
+use interregnum_sim::run::trace::Recorder;
 use socket2::{SockFilter, SockRef, TcpKeepalive};
 use std::ops::Range;
 use std::sync::Arc;
@@ -442,4 +444,19 @@ fn a_program_that_is_slow_after_a_restart_has_not_recovered_fully() {
     };
     restarted(1).assert_holds(0..3);
     failure(restarted(50), &["a fresh cluster serves at least"]);
+
+    // A recorded run needs two attempts, and the recorder must not notice that.
+    struct Lines(Vec<u64>);
+    impl Recorder for Lines {
+        fn wants(&mut self, line: u64, _: u64, _: Fingerprint) -> bool {
+            self.0.push(line);
+            false
+        }
+
+        fn take(&mut self, _: TraceLine) {}
+    }
+    let mut lines = Lines(Vec::new());
+    let sound = prepared(restarted(1));
+    assert_eq!(sound.trace(0, &mut lines).fingerprint, sound.run(0).fingerprint);
+    assert!(lines.0.len() > 100 && lines.0.is_sorted_by(|earlier, later| earlier < later));
 }

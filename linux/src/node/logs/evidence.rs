@@ -101,6 +101,8 @@ impl Evidence {
         if saved.len() > MAX_SAVED_POWER_FAILURES {
             let _ = fs::remove_dir_all(saved.remove(0));
         }
+        // An earlier attempt at the run may have saved the same files.
+        let _ = fs::remove_dir_all(&folder);
         self.warn_of(files.save(&folder));
     }
 

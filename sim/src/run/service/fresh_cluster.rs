@@ -8,6 +8,7 @@ use super::aftermath::Measurement;
 use crate::cluster::clock::TrueTime;
 use crate::run::latency::Outage;
 use crate::run::outcome::{Observed, Outcome};
+use crate::run::trials::Fork;
 use crate::scenario::{CalmPhase, Duration, Fault, Scenario, Target};
 use crate::system::FullRecovery;
 use interregnum_core::Span;
@@ -31,13 +32,12 @@ pub(crate) fn probed_node(recovery: &FullRecovery, number: u64) -> Target {
 }
 
 /// Runs a scenario with a seed. Returns `None` if the run is cancelled.
-pub(crate) type RunFresh<'r> = dyn Fn(&Scenario, u64) -> Option<Outcome> + 'r;
+pub(crate) type RunFresh<'r> = dyn Fn(&Scenario, u64, Fork) -> Option<Outcome> + 'r;
 
 /// The service of one run long after its faults, and all that is needed to compare it.
 pub(crate) struct Comparison {
     /// It has the network of the run, which may differ from that of the file.
     pub(crate) scenario: Scenario,
-    /// The first fresh run has this seed, too, because a seed may choose the pace of the clients. The others have fixed ones.
     pub(crate) seed: u64,
     pub(crate) fresh_runs: u64,
     pub(crate) recovery: FullRecovery,
@@ -52,9 +52,8 @@ impl Comparison {
     /// Describes the way in which the measured cluster is much worse than a fresh one, if it is.
     pub(crate) fn find_damage(&self, run: &RunFresh<'_>) -> Option<String> {
         // If a fresh cluster fails itself, other seeds find that failure with a simpler story.
-        let run_that_holds = |scenario: &Scenario, number: u64| {
-            let seed = if number == 0 { self.seed } else { number };
-            run(scenario, seed).filter(|outcome| outcome.observed == Observed::Held)
+        let run_that_holds = |scenario: &Scenario, seed, fork| {
+            run(scenario, seed, fork).filter(|outcome| outcome.observed == Observed::Held)
         };
         self.compare_rate(&run_that_holds).or_else(|| self.compare_failover(&run_that_holds))
     }
@@ -62,11 +61,17 @@ impl Comparison {
     fn compare_rate(&self, run: &RunFresh<'_>) -> Option<String> {
         let Measurement { period, served_count, .. } = &self.measured;
         let length = period.end.since(period.start);
-        let scenario = self.scenario_with(Vec::new(), length.min(self.bound));
+        let duration = length.min(self.bound);
+        let scenario = self.scenario_with(Vec::new(), duration);
         let mut fewest = u64::MAX;
+        let mut ready_ns = None;
         for number in 0..self.fresh_runs {
-            let outcome = run(&scenario, number)?;
-            let started_ns = outcome.latency.start_up.map_or(0, |start| start.until_ns());
+            // A seed may choose the pace of the clients, so the fresh runs differ from this one only after the clients' start.
+            let fork = ready_ns.map(|ready_ns: u64| (TrueTime(ready_ns + 1), number));
+            let outcome = run(&scenario, self.seed, fork)?;
+            let ready_ns =
+                *ready_ns.insert(outcome.calm_began_ns().saturating_sub(duration.as_nanos()));
+            let started_ns = outcome.latency.start_up.map_or(ready_ns, |start| start.until_ns());
             let served = outcome.counts.get("served").copied().unwrap_or(0);
             let served_in_length = u128::from(served) * u128::from(length.as_nanos())
                 / u128::from(outcome.virtual_ns.saturating_sub(started_ns).max(1));
@@ -96,7 +101,7 @@ impl Comparison {
                 return None;
             }
             let probe = Fault::power_loss(probed_node(&self.recovery, number)).at(at);
-            let outcome = run(&self.scenario_with(vec![probe], at + length), number)?;
+            let outcome = run(&self.scenario_with(vec![probe], at + length), number, None)?;
             // The faults of real programs count from the time at which they are ready.
             let calm_ns = outcome.calm_began_ns();
             let fresh_probed =

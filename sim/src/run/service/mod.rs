@@ -521,7 +521,9 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
                     self.updates.on_result(now, kind);
                 }
                 // A core that only answers reads has not recovered fully.
-                if self.aftermath.is_none() || self.result != Some(ResultKind::Read) {
+                if self.aftermath.is_none()
+                    || self.result.is_none_or(|kind| kind == ResultKind::Update)
+                {
                     self.disturbances.forget_changes();
                     self.waiting_unchanged_since = None;
                 }

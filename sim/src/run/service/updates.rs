@@ -49,7 +49,7 @@ impl Updates {
     }
 
     pub(super) fn on_result(&mut self, now: TrueTime, kind: ResultKind) {
-        if kind == ResultKind::Update || self.first_result_at.is_none() {
+        if kind != ResultKind::Read || self.first_result_at.is_none() {
             self.end_outage(now);
             self.first_result_at.get_or_insert(now);
         }

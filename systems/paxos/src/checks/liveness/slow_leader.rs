@@ -1,10 +1,10 @@
 //! A part of V1: a fast majority replaces a slow leader.
 //!
-//! The check measures the true delays of the election's messages while `delay` is the only kind of fault. The leader is *slow*
-//! if each of its answers takes longer than the mean heartbeat round. It must then be replaced if all other nodes have normal
-//! delays, and form a majority.
+//! The check measures the true round trips of the election's questions while `delay` is the only kind of fault. The leader is
+//! *slow* if most of its answers take longer than the longest heartbeat round. It must then be replaced if all other nodes have
+//! normal delays, and form a majority.
 //!
-//! A leader that was fast at its election, and was hit by a fault soon after, may stay. Its followers cannot tell that from an
+//! A leader that was fast at its election, and was hit by a fault soon after, is not judged. Its followers cannot tell that from an
 //! overload, which would hit each successor, too.
 
 use crate::PaxosSettings;
@@ -12,7 +12,6 @@ use crate::properties::V1;
 use interregnum_core::consensus::App;
 use interregnum_core::paxos::{Ballot, Body, Message};
 use interregnum_core::{NodeMap, Ppm};
-use interregnum_sim::cluster::event::MessageId;
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
 use std::collections::BTreeMap;
@@ -29,6 +28,12 @@ const ROUNDS_UNTIL_KNOWN: u64 = 8;
 /// The fewest rounds in which nodes can learn that another one is fast.
 const ROUNDS_UNTIL_FAST: u64 = 12;
 
+/// The highest surplus of late answers that is remembered.
+const MAX_LATE_SURPLUS: u32 = 32;
+
+/// A question is forgotten after this many further ones of the same node.
+const KEPT_QUESTIONS: u64 = 256;
+
 pub(crate) struct SlowLeaderCheck {
     limits: Limits,
     /// For each present fault, true if it is a `delay`.
@@ -37,7 +42,8 @@ pub(crate) struct SlowLeaderCheck {
     is_over: bool,
     is_measuring: bool,
     changed_at: TrueTime,
-    sent_at: BTreeMap<MessageId, TrueTime>,
+    /// The time of each question, by its sender and its number.
+    asked_at: BTreeMap<(NodeId, u64), TrueTime>,
     nodes: NodeMap<NodeDelays>,
     reign: Option<Reign>,
 }
@@ -45,16 +51,17 @@ pub(crate) struct SlowLeaderCheck {
 struct Limits {
     shortest_round: Span,
     longest_round: Span,
-    normal_delay: Span,
-    slow_delay: Span,
+    normal_round_trip: Span,
     replacement: Span,
 }
 
 #[derive(Clone, Copy, Default)]
 struct NodeDelays {
-    /// The time since which all answers of the node were slow.
+    /// The number of its late answers, less that of its other answers, since `slow_since`.
+    late_surplus: u32,
+    /// The time since which that surplus has been positive.
     slow_since: Option<TrueTime>,
-    /// The last time at which a message between this node and another follower had more than a normal delay.
+    /// The last time at which a round trip between this node and another follower took longer than normal.
     delayed_at: TrueTime,
     answered_at: TrueTime,
     /// The time of its last heartbeat as the leader.
@@ -78,8 +85,7 @@ impl SlowLeaderCheck {
                 .min
                 .mul_div_floor(1_000_000, 1_000_000 + u64::from(clock_error.0)),
             longest_round: clock_error.longest_real_time(round.max),
-            normal_delay: scenario.network.delay.longest(),
-            slow_delay: clock_error.longest_real_time((round.min + round.max).mul_div_ceil(1, 2)),
+            normal_round_trip: scenario.network.delay.longest().times(2),
             replacement: clock_error
                 .longest_real_time(round.max.times(ROUNDS_UNTIL_REPLACED) + grant),
         };
@@ -89,7 +95,7 @@ impl SlowLeaderCheck {
             is_over: false,
             is_measuring: false,
             changed_at: TrueTime::ZERO,
-            sent_at: BTreeMap::new(),
+            asked_at: BTreeMap::new(),
             nodes: NodeMap::new(scenario.cluster.nodes, |_| NodeDelays::default()),
             reign: None,
         }
@@ -100,8 +106,9 @@ impl SlowLeaderCheck {
         self.is_measuring = !self.is_over && !self.faults.is_empty() && has_only_delays;
         self.changed_at = now;
         if !self.is_measuring {
-            self.sent_at.clear();
+            self.asked_at.clear();
             for (_, node) in self.nodes.iter_mut() {
+                node.late_surplus = 0;
                 node.slow_since = None;
             }
         }
@@ -112,16 +119,24 @@ impl SlowLeaderCheck {
         }
     }
 
-    fn on_answer(&mut self, from: NodeId, to: NodeId, delay: Span, now: TrueTime) {
+    fn on_answer(&mut self, from: NodeId, to: NodeId, round_trip: Span, now: TrueTime) {
+        let leader = self.reign.as_ref().map(|reign| reign.ballot.node);
+        self.nodes[from].answered_at = now;
+        // The round trips of a slow leader say nothing about its followers.
+        if leader == Some(to) {
+            return;
+        }
         let sender = &mut self.nodes[from];
-        sender.answered_at = now;
-        if delay >= self.limits.slow_delay {
+        if round_trip > self.limits.longest_round {
+            sender.late_surplus = (sender.late_surplus + 1).min(MAX_LATE_SURPLUS);
             sender.slow_since.get_or_insert(now);
+        } else if sender.late_surplus > 1 {
+            sender.late_surplus -= 1;
         } else {
+            sender.late_surplus = 0;
             sender.slow_since = None;
         }
-        let leader = self.reign.as_ref().map(|reign| reign.ballot.node);
-        if delay > self.limits.normal_delay && leader != Some(from) && leader != Some(to) {
+        if round_trip > self.limits.normal_round_trip && leader != Some(from) {
             self.nodes[from].delayed_at = now;
             self.nodes[to].delayed_at = now;
         }
@@ -151,12 +166,12 @@ impl SlowLeaderCheck {
                 since = since.max(delays.delayed_at);
             }
         }
-        let Limits { slow_delay, replacement, .. } = self.limits;
+        let Limits { longest_round, replacement, .. } = self.limits;
         if others.len() <= member_count / 2 || now.since(since) <= replacement {
             return None;
         }
         let description = format!(
-            "{leader} still leads, although each of its answers since {since} took at least {slow_delay}, and {others} are fast; \
+            "{leader} still leads, although most of its answers since {since} took longer than {longest_round}, and {others} are fast; \
              a slow leader must be replaced within {replacement}"
         );
         let mut failure = Failure::new(&V1, description);
@@ -174,6 +189,7 @@ impl<A: App, M: Machine<Message = Message<A>>> CheckRule<M> for SlowLeaderCheck 
         EventKind::FaultBegan,
         EventKind::FaultEnded,
         EventKind::Booted,
+        EventKind::Resumed,
         EventKind::Halted,
         EventKind::Damaged,
         EventKind::Replaced,
@@ -184,11 +200,13 @@ impl<A: App, M: Machine<Message = Message<A>>> CheckRule<M> for SlowLeaderCheck 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
         let now = view.now();
         match *event {
-            Event::Sent { id, message, .. } => match message.body {
+            Event::Sent { message, from, .. } => match message.body {
+                Body::Prepare { ballot, .. }
+                    if self.reign.as_ref().is_none_or(|it| it.ballot < ballot) =>
+                {
+                    self.begin_reign(ballot, now);
+                }
                 Body::Heartbeat { ballot, .. } => {
-                    if self.reign.as_ref().is_none_or(|reign| reign.ballot < ballot) {
-                        self.begin_reign(ballot, now);
-                    }
                     let is_newest = self.reign.as_ref().is_some_and(|it| it.ballot == ballot);
                     if is_newest {
                         self.nodes[ballot.node].led_at = Some(now);
@@ -201,22 +219,22 @@ impl<A: App, M: Machine<Message = Message<A>>> CheckRule<M> for SlowLeaderCheck 
                         judge.fail(failure);
                     }
                 }
-                Body::Tell { .. } if self.is_measuring => _ = self.sent_at.insert(id, now),
+                Body::Ask { round } if self.is_measuring => {
+                    self.asked_at.insert((from.node, round), now);
+                    self.asked_at.remove(&(from.node, round.wrapping_sub(KEPT_QUESTIONS)));
+                }
                 _ => {}
             },
-            Event::Delivered { id, from, to, .. } => {
+            Event::Delivered { from, to, message, .. } => {
                 if self.is_measuring
-                    && let Some(sent_at) = self.sent_at.remove(&id)
+                    && let Body::Tell { round, .. } = message.body
+                    && let Some(asked_at) = self.asked_at.get(&(to.node, round))
                 {
-                    self.on_answer(from.node, to.node, now.since(sent_at), now);
+                    self.on_answer(from.node, to.node, now.since(*asked_at), now);
                 }
             }
             // A lost message keeps a node from proving that it is fast.
-            Event::Dropped { id, .. } if self.is_measuring => {
-                self.sent_at.remove(&id);
-                self.changed_at = now;
-            }
-            Event::Dropped { .. } => {}
+            Event::Dropped { .. } => self.changed_at = now,
             Event::FaultBegan { index, kind, .. } => {
                 self.faults.insert(index, kind == ChaosKind::Delay.field());
                 self.on_change(now);
@@ -226,6 +244,14 @@ impl<A: App, M: Machine<Message = Message<A>>> CheckRule<M> for SlowLeaderCheck 
                 self.on_change(now);
             }
             Event::Booted { .. } => self.on_change(now),
+            // The node may learn only now of an election during its pause.
+            Event::Resumed { .. } => {
+                if let Some(reign) = &mut self.reign {
+                    reign.began_at = now;
+                    reign.was_fast = true;
+                }
+                self.on_change(now);
+            }
             _ => {
                 self.is_over = true;
                 self.on_change(now);
