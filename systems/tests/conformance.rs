@@ -52,7 +52,9 @@ fn every_property_catches_a_planted_bug() {
 }
 
 /// The settings that random runs keep, each with the reason.
-const KEPT_SETTINGS: [(&str, &str, &str); 7] = [
+const KEPT_SETTINGS: [(&str, &str, &str); 9] = [
+    ("paxos", "timeouts", "its other values serve only to judge old recordings"),
+    ("leadership", "timeouts", "its other values serve only to judge old recordings"),
     ("paxos", "heartbeat", "random delays and slow nodes change its relation to the network"),
     ("paxos", "abdication_rounds", "it counts heartbeats, and messages of any number are lost"),
     ("leadership", "session", "longer ones make all bounds longer, so that fewer runs reach them"),

@@ -210,7 +210,7 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
             if self.conventions.serves_only_with_all_nodes {
                 sets.at_least = sets.among.len();
             }
-        } else if self.programs.is_none()
+        } else if !Profile::of(self).waits_until_ready
             && let Some(readiness) = self.readiness_in(setup.scenario)
         {
             // A node may need a majority of others to become ready. A real program only needs time for its start.

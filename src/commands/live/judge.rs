@@ -69,7 +69,11 @@ pub(crate) fn judge(program: &Program, args: &JudgeArgs, io: &mut Io) -> CliResu
     let system = system.ok_or("the system is not known")?;
     let (mut scenario, caveats) = without_unjudged_parts(system, &loaded.scenario);
     let cluster = ClusterFolder::read(&args.folder)?;
-    if cluster.keeps_slow_leader && ["paxos", "leadership"].contains(&system.id()) {
+    let schema = system.settings_schema();
+    let choices = schema.as_value()["properties"]["timeouts"]["enum"].as_array();
+    if cluster.keeps_slow_leader
+        && choices.is_some_and(|all| all.contains(&"keeps-slow-leader".into()))
+    {
         scenario.settings.entry("timeouts").or_insert("keeps-slow-leader".into());
     }
     let prepared = system.prepare(&scenario).map_err(|mistakes| {

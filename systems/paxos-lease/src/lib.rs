@@ -135,11 +135,8 @@ impl System for PaxosLeaseSystem {
         checks.push(
             first_holder::FirstHolderCheck { bound, waiting_since: None }.into_copyable_check(),
         );
-        // A search has no time.
-        if setup.scenario.explore.is_none() && setup.scenario.choices.is_none() {
-            let (longest, within) = setup.settings.pause_limits(setup.scenario);
-            checks.push(Box::new(checks::pauses::PauseCheck::new(members, longest, within)));
-        }
+        let (longest, within) = setup.settings.pause_limits(setup.scenario);
+        checks.push(Box::new(checks::pauses::PauseCheck::new(members, longest, within)));
         if setup.mutant.is_some() {
             let counter = |config: &Config<Planted>| Some(config.rules.counter());
             checks.push(Box::new(DeviationCounter::new(counter)));

@@ -53,10 +53,8 @@ impl MapLog for Paxos<Kv, Planted> {
     fn checks(settings: &PaxosSettings, load: &KvLoad, scenario: &Scenario) -> Checks<Self> {
         let mut checks =
             LogChecks::<_, PaxosAlone<Kv>>::new(settings, Some(load), scenario).into_checks();
-        // A search has no time.
-        let is_searched = scenario.explore.is_some() || scenario.choices.is_some();
-        if !is_searched && adaptation_in(scenario) == Adaptation::Full {
-            checks.push(SlowLeaderCheck::new(settings, scenario).into_check());
+        if adaptation_in(scenario) == Adaptation::Full {
+            checks.push(SlowLeaderCheck::new(settings, scenario).into_copyable_check());
         }
         checks
     }

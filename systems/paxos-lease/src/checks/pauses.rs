@@ -5,9 +5,11 @@
 
 use crate::properties::V10;
 use interregnum_core::paxos_lease::Timer;
-use interregnum_core::{LocalTime, NodeMap};
+use interregnum_core::{FingerprintHasher, LocalTime, NodeMap};
+use interregnum_sim::check::CopyableCheck;
 use interregnum_sim::prelude::*;
 
+#[derive(Clone)]
 pub(crate) struct PauseCheck {
     /// The longest pause of a fresh node, on its own clock.
     longest_pause: Span,
@@ -23,7 +25,16 @@ impl PauseCheck {
     }
 }
 
+/// A search has no stable periods, so this check tells none of its states apart.
+impl StableHash for PauseCheck {
+    fn fold(&self, _: &mut FingerprintHasher) {}
+}
+
 impl<M: Machine<Timer = Timer>> Check<M> for PauseCheck {
+    fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<M>>> {
+        Some(self)
+    }
+
     fn interest(&self) -> EventKinds {
         EventKinds::of(&[EventKind::Fired, EventKind::Booted, EventKind::Fact])
     }

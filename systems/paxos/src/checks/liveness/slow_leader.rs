@@ -11,7 +11,7 @@ use crate::PaxosSettings;
 use crate::properties::V1;
 use interregnum_core::consensus::App;
 use interregnum_core::paxos::{Ballot, Body, Message};
-use interregnum_core::{NodeMap, Ppm};
+use interregnum_core::{FingerprintHasher, NodeMap, Ppm};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
 use std::collections::BTreeMap;
@@ -34,6 +34,7 @@ const MAX_LATE_SURPLUS: u32 = 32;
 /// A question is forgotten after this many further ones of the same node.
 const KEPT_QUESTIONS: u64 = 256;
 
+#[derive(Clone)]
 pub(crate) struct SlowLeaderCheck {
     limits: Limits,
     /// For each present fault, true if it is a `delay`.
@@ -48,6 +49,7 @@ pub(crate) struct SlowLeaderCheck {
     reign: Option<Reign>,
 }
 
+#[derive(Clone)]
 struct Limits {
     shortest_round: Span,
     longest_round: Span,
@@ -68,6 +70,7 @@ struct NodeDelays {
     led_at: Option<TrueTime>,
 }
 
+#[derive(Clone)]
 struct Reign {
     ballot: Ballot,
     began_at: TrueTime,
@@ -178,6 +181,11 @@ impl SlowLeaderCheck {
         failure.nodes.insert(leader);
         Some(failure)
     }
+}
+
+/// A search has no delays, so this check tells none of its states apart.
+impl StableHash for SlowLeaderCheck {
+    fn fold(&self, _: &mut FingerprintHasher) {}
 }
 
 impl<A: App, M: Machine<Message = Message<A>>> CheckRule<M> for SlowLeaderCheck {
