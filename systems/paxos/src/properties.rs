@@ -109,7 +109,7 @@ pub const V1: Property = Property {
               room for the workload, it may refuse a client as long as it serves others. Once no fault has begun or \
               ended for longer than the bound for a leader, no other node takes over; after the faults, each member that \
               is not healed excuses one election. A leader whose answers mostly take longer than T is replaced within \
-              (64 T + G)/(1 - rho) if all other nodes are fast, unless a fault came right after its election",
+              64 mean rounds and a grant if all other nodes are fast, unless a fault came right after its election",
     kind: PropertyKind::Liveness,
 };
 

@@ -16,7 +16,7 @@ use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
 use std::collections::BTreeMap;
 
-/// The rounds within which a slow leader must be replaced. A majority needs up to 48 of them to prove that it is fast.
+/// The mean rounds within which a slow leader must be replaced. A majority needs up to 48 of them to prove that it is fast.
 const ROUNDS_UNTIL_REPLACED: u64 = 64;
 
 /// The rounds after an election in which a slowness may be an overload.
@@ -61,7 +61,7 @@ struct Limits {
 struct NodeDelays {
     /// The number of its late answers, less that of its other answers, since `slow_since`.
     late_surplus: u32,
-    /// The time since which that surplus has been positive.
+    /// The time of the question since which that surplus has been positive.
     slow_since: Option<TrueTime>,
     /// The last time at which a round trip between this node and another follower took longer than normal.
     delayed_at: TrueTime,
@@ -83,6 +83,7 @@ impl SlowLeaderCheck {
         let round = settings.heartbeat_range(scenario);
         let clock_error = Ppm(scenario.clocks.rate_ppm.min(500_000));
         let grant = settings.lease.map_or(Span::ZERO, |lease| lease.grant.0);
+        let mean_round = (round.min + round.max).mul_div_ceil(1, 2);
         let limits = Limits {
             shortest_round: round
                 .min
@@ -90,7 +91,7 @@ impl SlowLeaderCheck {
             longest_round: clock_error.longest_real_time(round.max),
             normal_round_trip: scenario.network.delay.longest().times(2),
             replacement: clock_error
-                .longest_real_time(round.max.times(ROUNDS_UNTIL_REPLACED) + grant),
+                .longest_real_time(mean_round.times(ROUNDS_UNTIL_REPLACED) + grant),
         };
         Self {
             limits,
@@ -122,7 +123,8 @@ impl SlowLeaderCheck {
         }
     }
 
-    fn on_answer(&mut self, from: NodeId, to: NodeId, round_trip: Span, now: TrueTime) {
+    fn on_answer(&mut self, from: NodeId, to: NodeId, asked_at: TrueTime, now: TrueTime) {
+        let round_trip = now.since(asked_at);
         let leader = self.reign.as_ref().map(|reign| reign.ballot.node);
         self.nodes[from].answered_at = now;
         // The round trips of a slow leader say nothing about its followers.
@@ -132,7 +134,7 @@ impl SlowLeaderCheck {
         let sender = &mut self.nodes[from];
         if round_trip > self.limits.longest_round {
             sender.late_surplus = (sender.late_surplus + 1).min(MAX_LATE_SURPLUS);
-            sender.slow_since.get_or_insert(now);
+            sender.slow_since.get_or_insert(asked_at);
         } else if sender.late_surplus > 1 {
             sender.late_surplus -= 1;
         } else {
@@ -238,7 +240,7 @@ impl<A: App, M: Machine<Message = Message<A>>> CheckRule<M> for SlowLeaderCheck 
                     && let Body::Tell { round, .. } = message.body
                     && let Some(asked_at) = self.asked_at.get(&(to.node, round))
                 {
-                    self.on_answer(from.node, to.node, now.since(*asked_at), now);
+                    self.on_answer(from.node, to.node, *asked_at, now);
                 }
             }
             // A lost message keeps a node from proving that it is fast.
