@@ -736,8 +736,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     /// 3. This long after its faults, the cluster must be nearly as good as a fresh one: in its rate of service, and in a
     ///    failover of each [role](Self::role).
     ///
-    /// Some seeds then have long periods without any change. If another property has a longer limit, that is also the limit of
-    /// the first rule.
+    /// Some seeds then have long periods without any change.
     ///
     /// # Panics
     /// If it is called twice.

@@ -108,7 +108,7 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
     fn recovers_fully(&self, _: &Setup<'_, Self>) -> Option<FullRecovery> {
         let (_, within) = self.full_recovery?;
         let roles = &self.resolved().target_words[self.node_kinds.0.len()..];
-        Some(FullRecovery::within(within, roles).with_fixed_settings())
+        Some(FullRecovery::within(within, roles).stated_by_test())
     }
 
     fn slow_service(&self, _: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {

@@ -44,13 +44,22 @@ fn reads_alone_are_no_service() {
     let script =
         script.replace(r#"*'"add"'*)"#, refusal).replace(r#""add_ok"'"#, r#""add_ok"'; fi"#);
     folder.write("client.sh", script);
-    folder.edit("power.json", |scenario| scenario["duration"] = json!("30s"));
+    // The limit is that of `recovers_fully`, although the time for the calm phase is longer.
+    folder.edit("power.json", |scenario| scenario["settings"]["recovery"] = json!("30s"));
     assert_has(&folder.run(RUN, 1).stdout, "only reads had results");
 }
 
 #[test]
-fn a_file_without_a_client_is_refused() {
+fn a_run_that_is_too_short_for_a_comparison_says_so() {
     let folder = with_full_recovery(Folder::with_client(SOUND));
+    assert_has(&folder.run(RUN, 0).stdout, "not compared with a fresh cluster");
+}
+
+#[test]
+fn a_file_without_a_client_or_without_needs_is_refused() {
+    let folder = with_full_recovery(Folder::with_client(SOUND));
+    folder.edit("p.json", |file| file["servers"][0]["count"] = json!(3));
+    assert_has(&folder.run("run --programs p.json", 2).stderr, "add `needs`");
     folder.edit("p.json", |file| drop(file.as_object_mut().unwrap().remove("client")));
     assert_has(&folder.run("run --programs p.json", 2).stderr, "the requests of a `client`");
 }

@@ -186,10 +186,11 @@ fn service_guarantee<'r, S: System>(
 ) -> ServiceGuarantee<'r, S::Process> {
     let shortest = shortest_outage_in(setup.scenario).max(system.answers_within(setup));
     let limit = setup.scenario.expect.unserved;
-    let recovers_fully = system.recovers_fully(setup).is_some();
+    let full_recovery = system.recovers_fully(setup);
+    let stated = full_recovery.filter(|recovery| recovery.is_stated);
     ServiceGuarantee {
         property: system.service(),
-        bound: system.calm_bound(setup),
+        bound: stated.map_or_else(|| system.calm_bound(setup), |recovery| recovery.within),
         shortest_outage: limit.map_or(shortest, |limit| limit.0.min(shortest)),
         under_slowness: Box::new(|faults| {
             system.slow_service(setup, &Slowness::of(setup.scenario, faults))
@@ -197,7 +198,7 @@ fn service_guarantee<'r, S: System>(
         allowance: Box::new(|view, delays| {
             reported_allowance::<S>(view).min(system.longest_allowance(setup, delays))
         }),
-        full_recovery: system.recovers_fully(setup),
+        full_recovery,
         network_loss: plan.network.loss,
         awaits_service: S::awaits_service,
         has_local_clients: system.membership().is_some_and(|it| it.has_local_clients()),
@@ -210,7 +211,7 @@ fn service_guarantee<'r, S: System>(
                     let mut sets = vec![system.serving_without(setup, unsteady, view)];
                     for kind in system.node_kinds() {
                         let mut of_kind = kind.sufficient_sets();
-                        if kind.is_client && recovers_fully {
+                        if kind.is_client && full_recovery.is_some() {
                             of_kind.at_least = of_kind.at_least.min(CLIENTS_OF_CORE);
                         }
                         sets.push(of_kind);
@@ -570,7 +571,6 @@ impl<'r, S: System> Run<'r, S> {
         if !is_comparable {
             return;
         }
-        let Some(measured) = observers.service.aftermath() else { return };
         let Some(&ServiceGuarantee {
             property: Some(property),
             full_recovery: Some(recovery),
@@ -579,6 +579,17 @@ impl<'r, S: System> Run<'r, S> {
             ..
         }) = observers.service.guarantee()
         else {
+            return;
+        };
+        let Some(measured) = observers.service.aftermath() else {
+            // Most runs with random faults are too short for a comparison, so only listed ones get the note.
+            if recovery.is_stated && scenario.chaos.is_none() && !scenario.faults.is_empty() {
+                observers.report.note(format!(
+                    "the run was not compared with a fresh cluster; that needs more than {} without faults before the calm \
+                     phase, and no lost data",
+                    recovery.within
+                ));
+            }
             return;
         };
         let comparison = Comparison {

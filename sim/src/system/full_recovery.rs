@@ -14,22 +14,23 @@ pub struct FullRecovery {
     pub within: Span,
     /// The roles whose holders the further failover stops. If there are none, it stops any node.
     pub roles: &'static [&'static str],
-    /// True if random faults have long periods without changes only with `"settings": "drawn"`.
-    pub(crate) needs_drawn_settings: bool,
+    /// True after [`Self::stated_by_test`].
+    pub(crate) is_stated: bool,
 }
 
 impl FullRecovery {
     /// Promises that the cluster is as good as a fresh one this long after its last fault.
     #[must_use]
     pub const fn within(within: Span, roles: &'static [&'static str]) -> Self {
-        Self { within, roles, needs_drawn_settings: true }
+        Self { within, roles, is_stated: false }
     }
 
-    /// Gives all random faults the long periods in which the rules are judged, for a system that draws no settings.
+    /// Marks a promise of a test, which computes no bound and draws no settings. `within` is then the limit of the first rule,
+    /// too, and all random faults get the long periods in which the rules are judged.
     #[doc(hidden)]
     #[must_use]
-    pub const fn with_fixed_settings(self) -> Self {
-        Self { needs_drawn_settings: false, ..self }
+    pub const fn stated_by_test(self) -> Self {
+        Self { is_stated: true, ..self }
     }
 }
 

@@ -248,6 +248,14 @@ fn a_former_leader_learns_of_new_periods_during_a_long_backoff() {
 
 #[test]
 #[ignore = "needs several seconds"]
+fn two_spares_with_broken_disks_do_not_take_turns() {
+    let swarm = from_file(include_str!("../../../scenarios/recovery/swarm.json"));
+    let (_, judgement) = judged(&swarm, 0xf65d_0125_c2f3_94a0);
+    assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+}
+
+#[test]
+#[ignore = "needs several seconds"]
 fn the_grown_timeout_of_a_client_is_no_damage_of_the_cluster() {
     // With this seed, the only client still waits for a crashed node when the cluster must be as good as a fresh one.
     let swarm = from_file(include_str!("../../../scenarios/paxos/swarm.json"));

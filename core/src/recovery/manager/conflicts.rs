@@ -107,12 +107,18 @@ impl Selection<'_> {
     }
 
     /// Returns the conflicts between these nodes. After a single failure of its own processes, a node stays.
+    ///
+    /// But a node that is already left out does not return while its conflict is remembered. Its points halve with each epoch, so
+    /// two broken nodes would otherwise take turns, and let each epoch fail.
     fn unresolved(&self, nodes: NodeSet) -> impl Iterator<Item = (NodeId, NodeId)> {
+        let members = self.table.roster.nodes();
         let conflicts = self.conflicts.iter().copied();
         conflicts.filter(move |(one, other)| {
             nodes.contains(*one)
                 && nodes.contains(*other)
-                && (one != other || self.suspicions[*one].fails_repeatedly())
+                && (one != other
+                    || self.suspicions[*one].fails_repeatedly()
+                    || !members.contains(*one))
         })
     }
 

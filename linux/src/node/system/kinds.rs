@@ -105,6 +105,14 @@ impl ProgramReader<'_> {
                 "service is judged by the requests of a `client`, but the file has none",
             );
         }
+        for (index, server) in file.servers.iter().enumerate() {
+            if file.recovers_fully.is_some() && server.count > 1 && server.needs.is_none() {
+                self.report(
+                    &format!("servers[{index}].count"),
+                    "`recovers_fully` must know how many of these servers are enough to serve; add `needs`",
+                );
+            }
+        }
         match &file.workload {
             Some(name) if !Kind::NAMES.contains(&name.as_str()) => {
                 let help = suggest_name(name, "the workloads", Kind::NAMES.iter().copied());

@@ -93,7 +93,7 @@ impl<'s> ClusterInfo<'s> {
         let members = if system.has_membership() { scenario.members() } else { Members::default() };
         // Changes and the faults in the scenario file keep their times, so no period can be inserted.
         let can_insert = scenario.fault_count() == 0 && members.random == 0;
-        let asks_for_periods = system.recovers_fully().is_some_and(|it| !it.needs_drawn_settings);
+        let asks_for_periods = system.recovers_fully().is_some_and(|it| it.is_stated);
         let has_periods =
             can_insert && (chaos.settings == ChaosSettings::Drawn || asks_for_periods);
         // A user's test has no drawn settings, and promises service under slowness only if it asks for these periods.
