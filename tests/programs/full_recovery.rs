@@ -26,7 +26,7 @@ fn with_full_recovery(folder: Folder) -> Folder {
 const RUN: &str = "run power.json --programs p.json --reduction 0%";
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "takes minutes, so it runs every night"]
 fn a_program_that_is_slow_after_a_restart_fails() {
     let slow = restarted_client(r#"[ -z "$restarted" ] || sleep 0.2"#);
     slow.run(RUN, 0);
