@@ -140,7 +140,10 @@ pub(crate) fn isolated<Message>(
         system.isolate(seed, &|| rehearse(seed, fork), &mut as_silent_as_here(run));
         if let OutsideComparison::Requested(requested) = &comparison {
             let damage = requested.find_damage(run_fresh);
-            if let (None, Some(Ok(outcome))) = (&damage, result.take()) {
+            let attempt = result.take();
+            if damage.is_none()
+                && let Some(Ok(outcome)) = attempt
+            {
                 return Ok(outcome);
             }
             comparison = OutsideComparison::Made(damage);

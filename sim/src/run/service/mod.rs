@@ -357,7 +357,9 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
                 aftermath.on_fault(now);
                 let stops =
                     [ChaosKind::Crash.field(), ChaosKind::PowerLoss.field()].contains(&kind);
-                stopped = nodes.iter().next().filter(|_| stops && nodes.len() == 1);
+                if stops && nodes.len() == 1 {
+                    stopped = nodes.iter().next();
+                }
                 if kind == Members::CHANGE {
                     aftermath.on_lasting_damage();
                 }
