@@ -160,7 +160,7 @@ fn all_guides_and_templates_have_the_same_build_profile() {
     let page = read("docs/build-profile.md");
     let (_, rest) = page.split_once("```toml\n").unwrap();
     let (profile, _) = rest.split_once("```").unwrap();
-    assert!(read("template/Cargo.toml.template").contains(profile), "{profile}");
+    assert!(read("examples/template/Cargo.toml.template").contains(profile), "{profile}");
     for guide in ["programs", "storage", "tokio", "your-own-protocol"] {
         let text = read(&format!("docs/{guide}.md"));
         assert!(text.contains("(build-profile.md)"), "{guide} does not name the profile");
@@ -303,12 +303,10 @@ fn files_named_in_the_documents_exist() {
         "service/",
         "testkit/",
         "examples/",
-        "benches/",
         "host/",
         "linux/",
         "tokio/",
         "wasi/",
-        "template/",
         "docs/",
         ".ci/",
     ];
@@ -337,7 +335,7 @@ fn files_named_in_the_documents_exist() {
 #[test]
 fn code_in_the_guides_is_code_of_the_examples_and_the_template() {
     let source = ["protocol", "server", "system"]
-        .map(|name| read(&format!("template/src/{name}.rs")))
+        .map(|name| read(&format!("examples/template/src/{name}.rs")))
         .concat();
     let examples =
         ["election", "lease", "numbers", "payments", "raft", "store_lease", "two_phase_commit"];

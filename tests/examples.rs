@@ -188,8 +188,8 @@ fn all_workflows_use_the_same_versions_of_actions() {
     let workflows = [
         include_str!("../.github/workflows/ci.yml"),
         include_str!("../.github/workflows/nightly.yml"),
-        include_str!("../template/.github/workflows/test.yml"),
-        include_str!("../template/.github/workflows/nightly.yml"),
+        include_str!("../examples/template/.github/workflows/test.yml"),
+        include_str!("../examples/template/.github/workflows/nightly.yml"),
         include_str!("../docs/examples/fuzz.yml"),
         include_str!("../docs/reports.md"),
     ];

@@ -68,7 +68,7 @@ fn the_crate_is_the_template_with_another_name() {
 fn the_rules_for_machines_are_those_of_the_simulator() {
     let read = |path| fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap();
     assert!(
-        read("sim/clippy.toml").starts_with(&read("template/clippy.toml")),
+        read("sim/clippy.toml").starts_with(&read("examples/template/clippy.toml")),
         "copy the file from `sim/`"
     );
 }

@@ -1,6 +1,6 @@
 //! `interregnum new`: creates a crate with a small protocol, or copies a folder of `examples/programs/`.
 //!
-//! The files of a crate come from `template/`, which is compiled and tested with this project. Only the name changes, and the
+//! The files of a crate come from `examples/template/`, which is compiled and tested with this project. Only the name changes, and the
 //! location of Interregnum's crates. They are not published, so they come from a folder or a git repository.
 
 use crate::Program;
@@ -29,18 +29,18 @@ type TemplateFile = (&'static str, &'static str);
 
 /// The files of every crate. Its `Cargo.lock` gives dependencies the versions that Interregnum is tested with.
 ///
-/// The manifest has another name in `template/`, because cargo leaves folders with a `Cargo.toml` out of packages.
+/// The manifest has another name in `examples/template/`, because cargo leaves folders with a `Cargo.toml` out of packages.
 const COMMON_FILES: [TemplateFile; 10] = [
-    ("Cargo.toml", include_str!("../../template/Cargo.toml.template")),
+    ("Cargo.toml", include_str!("../../examples/template/Cargo.toml.template")),
     ("Cargo.lock", include_str!("../../Cargo.lock")),
     ("rust-toolchain.toml", include_str!("../../rust-toolchain.toml")),
     ("rustfmt.toml", include_str!("../../rustfmt.toml")),
-    ("clippy.toml", include_str!("../../template/clippy.toml")),
-    (".gitignore", include_str!("../../template/.gitignore")),
-    ("src/server.rs", include_str!("../../template/src/server.rs")),
-    ("scenarios/restarts.json", include_str!("../../template/scenarios/restarts.json")),
-    (".github/workflows/test.yml", include_str!("../../template/.github/workflows/test.yml")),
-    (".github/workflows/nightly.yml", include_str!("../../template/.github/workflows/nightly.yml")),
+    ("clippy.toml", include_str!("../../examples/template/clippy.toml")),
+    (".gitignore", include_str!("../../examples/template/.gitignore")),
+    ("src/server.rs", include_str!("../../examples/template/src/server.rs")),
+    ("scenarios/restarts.json", include_str!("../../examples/template/scenarios/restarts.json")),
+    (".github/workflows/test.yml", include_str!("../../examples/template/.github/workflows/test.yml")),
+    (".github/workflows/nightly.yml", include_str!("../../examples/template/.github/workflows/nightly.yml")),
 ];
 
 /// Lists files of a folder of this project.
@@ -53,16 +53,16 @@ macro_rules! files_in {
 /// The protocol whose test is a `Simulation`.
 const SHORT_FILES: &[TemplateFile] = &[
     ("src/protocol.rs", include_str!("../../examples/register.rs")),
-    ("src/main.rs", include_str!("../../template/short/src/main.rs")),
-    ("src/hosting.rs", include_str!("../../template/short/src/hosting.rs")),
-    ("scenarios/chaos.json", include_str!("../../template/short/scenarios/chaos.json")),
+    ("src/main.rs", include_str!("../../examples/template/short/src/main.rs")),
+    ("src/hosting.rs", include_str!("../../examples/template/short/src/hosting.rs")),
+    ("scenarios/chaos.json", include_str!("../../examples/template/short/scenarios/chaos.json")),
 ];
 
 /// The `main.rs` of the other protocols.
-const SYSTEM_MAIN: TemplateFile = ("src/main.rs", include_str!("../../template/src/main.rs"));
+const SYSTEM_MAIN: TemplateFile = ("src/main.rs", include_str!("../../examples/template/src/main.rs"));
 
 /// The protocol with a leader. A folder of scenarios has the name of the system.
-const LEADER_FILES: &[TemplateFile] = files_in!("template/":
+const LEADER_FILES: &[TemplateFile] = files_in!("examples/template/":
     "src/protocol.rs",
     "src/hosting.rs",
     "src/system.rs",
@@ -73,7 +73,7 @@ const LEADER_FILES: &[TemplateFile] = files_in!("template/":
 );
 
 /// The protocol without a leader.
-const REGISTER_FILES: &[TemplateFile] = files_in!("template/register/":
+const REGISTER_FILES: &[TemplateFile] = files_in!("examples/template/register/":
     "src/protocol.rs",
     "src/hosting.rs",
     "src/system.rs",
