@@ -31,7 +31,7 @@ jobs:
           key: check-${{ runner.os }}-${{ hashFiles('rust-toolchain.toml', '**/Cargo.lock') }}
           restore-keys: check-${{ runner.os }}-
       # The tests of `regent` create cgroups and namespaces.
-      - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/run
+      - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" REQUIRE_ALL_NEEDS=1 .ci/run
 
   # The README's two commands, as an ordinary user who has only what the README names.
   stranger:

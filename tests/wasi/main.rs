@@ -1,4 +1,4 @@
-//! Modules under the command. `.ci/wasi` builds them, and names their folder in `INTERREGNUM_MODULES`.
+//! Modules under the command. `.ci/nightly wasi` builds them, and names their folder in `INTERREGNUM_MODULES`.
 
 use serde_json::{Value, json};
 use std::fs;
@@ -10,7 +10,8 @@ use tempfile::TempDir;
 struct Folder(TempDir);
 
 fn module(name: &str) -> PathBuf {
-    let folder = std::env::var("INTERREGNUM_MODULES").expect("run these tests with .ci/wasi");
+    let folder =
+        std::env::var("INTERREGNUM_MODULES").expect("run these tests with `.ci/nightly wasi`");
     Path::new(&folder).join(name).with_extension("wasm")
 }
 

@@ -1,0 +1,92 @@
+# Builds the command once, and then runs the lanes of a long script beside each other. They need the packages of Debian 12.
+name: Lanes
+
+on:
+  workflow_call:
+    inputs:
+      script:
+        description: The name of a script in .ci.
+        type: string
+        required: true
+      lanes:
+        description: Its lanes other than `build`, as a JSON list.
+        type: string
+        required: true
+
+permissions:
+  contents: read
+
+env:
+  CARGO_TERM_COLOR: always
+  # In a container, the checkout belongs to another user.
+  GIT_CONFIG_COUNT: 1
+  GIT_CONFIG_KEY_0: safe.directory
+  GIT_CONFIG_VALUE_0: "*"
+  SCRIPT: .ci/${{ inputs.script }}
+
+jobs:
+  build:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container: rust:1-bookworm
+    steps:
+      - uses: actions/checkout@v7
+      - run: |
+          "$SCRIPT" build
+      # An artifact does not keep the permissions of files.
+      - run: tar --create --file command.tar target/release/interregnum target/release/examples/ordinary
+      - uses: actions/upload-artifact@v7
+        with:
+          name: command
+          path: command.tar
+
+  lane:
+    needs: build
+    strategy:
+      fail-fast: false
+      matrix:
+        lane: ${{ fromJSON(inputs.lanes) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    container:
+      image: rust:1-bookworm
+      # Tests trace programs, and create cgroups and namespaces.
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          # Some steps read earlier releases.
+          fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - uses: actions/download-artifact@v8
+        with:
+          name: command
+      - run: tar --extract --file command.tar && rm command.tar
+      - uses: actions/cache/restore@v6
+        with:
+          path: |
+            target/cache
+            target/failing-seeds
+          key: ${{ inputs.script }}-${{ matrix.lane }}-${{ hashFiles('.ci/before-release', '.ci/public-items', '.ci/released', '.ci/steps') }}-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: ${{ inputs.script }}-${{ matrix.lane }}-${{ hashFiles('.ci/before-release', '.ci/public-items', '.ci/released', '.ci/steps') }}-
+        id: cache
+      - run: |
+          "$SCRIPT" "$LANE"
+        env:
+          COMMAND_IS_BUILT: 1
+          LANE: ${{ matrix.lane }}
+      - uses: actions/cache/save@v6
+        if: ${{ !cancelled() }}
+        with:
+          path: |
+            target/cache
+            target/failing-seeds
+          key: ${{ steps.cache.outputs.cache-primary-key }}
+      - uses: actions/upload-artifact@v7
+        if: ${{ !cancelled() }}
+        with:
+          name: logs-${{ matrix.lane }}
+          path: target/${{ inputs.script }}
