@@ -187,7 +187,10 @@ fn the_example_for_kubernetes_finds_a_bug() {
 fn all_workflows_use_the_same_versions_of_actions() {
     let workflows = [
         include_str!("../.github/workflows/ci.yml"),
-        include_str!("../.github/workflows/nightly.yml"),
+        include_str!("../.github/workflows/lanes.yml"),
+        include_str!("../examples/scenarios/.github/actions/interregnum/action.yml"),
+        include_str!("../examples/scenarios/.github/workflows/test.yml"),
+        include_str!("../examples/scenarios/.github/workflows/nightly.yml"),
         include_str!("../examples/template/.github/workflows/test.yml"),
         include_str!("../examples/template/.github/workflows/nightly.yml"),
         include_str!("../docs/examples/fuzz.yml"),
@@ -206,4 +209,23 @@ fn all_workflows_use_the_same_versions_of_actions() {
         ("upload-artifact", "v7"),
     ];
     assert_eq!(used.collect::<BTreeSet<_>>(), BTreeSet::from(expected));
+}
+
+/// A lane that its workflow does not name would never run on GitHub.
+#[test]
+fn the_workflows_name_all_lanes() {
+    for (script, workflow) in [
+        (include_str!("../.ci/nightly"), include_str!("../.github/workflows/nightly.yml")),
+        (
+            include_str!("../.ci/before-release"),
+            include_str!("../.github/workflows/before-release.yml"),
+        ),
+    ] {
+        let table = script.split_once("table='").unwrap().1.split_once('\'').unwrap().0;
+        let rows = table.lines().skip(1);
+        let mut lanes: BTreeSet<_> = rows.filter_map(|row| row.split_whitespace().nth(1)).collect();
+        assert!(lanes.remove("build"));
+        let list = workflow.split_once("lanes: '").unwrap().1.split_once('\'').unwrap().0;
+        assert_eq!(serde_json::from_str::<BTreeSet<&str>>(list).unwrap(), lanes);
+    }
 }

@@ -100,7 +100,7 @@ impl PreparedScenario for EndlessReduction {
 
 #[test]
 fn the_time_of_a_campaign_ends_a_reduction() {
-    let toy = ChangedToy { bugs: Toy.mutants(), wrap: |runs| Box::new(EndlessReduction(runs)) };
+    let toy = ChangedToy { bugs: Toy.mutants(), wrap: |_, runs| Box::new(EndlessReduction(runs)) };
     let program = Program::new(Registry::new().with(Box::new(toy)));
     // On a busy computer, a short campaign can end before its first run.
     let mut campaigns = [1, 5, 25].into_iter().map(|seconds| {

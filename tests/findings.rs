@@ -1,6 +1,6 @@
-//! Campaigns with more findings than pages.
+//! The findings of campaigns: more of them than pages, and the ways to close one.
 
-use crate::fixtures::{ChangedToy, Folder, failing};
+use crate::fixtures::{ChangedToy, Folder, failing, in_one_row, json_of};
 use crate::support;
 use crate::toy_system::Toy;
 use interregnum::{Exit, Program};
@@ -35,7 +35,7 @@ impl PreparedScenario for DistinctFailures {
 #[ignore = "needs several seconds"]
 fn every_finding_is_listed_with_its_scenario_and_seed() {
     let folder = Folder::with("found.json", failing(include_str!("transcripts/run.in/found.json")));
-    let toy = ChangedToy { bugs: Toy.mutants(), wrap: |runs| Box::new(DistinctFailures(runs)) };
+    let toy = ChangedToy { bugs: Toy.mutants(), wrap: |_, runs| Box::new(DistinctFailures(runs)) };
     let program = Program::new(Registry::new().with(Box::new(toy)));
     let one = folder.arg("one");
     let other = folder.arg("other");
@@ -66,4 +66,63 @@ fn every_finding_is_listed_with_its_scenario_and_seed() {
     }
     let note = format!("showed further findings; {whole}/findings/further-");
     assert!(text.contains(&note) && text.contains("each with its scenario and seed"), "{text}");
+}
+
+/// Writes a scenario that allows a failover this many milliseconds. It takes about 3,000.
+fn with_limit(folder: &Folder, limit: u32) {
+    let mut scenario = json_of(include_str!("../examples/scenarios/scenarios/failover.json"));
+    scenario["duration"] = "12s".into();
+    scenario["expect"]["at_most"]["max_ms_without_leader"] = limit.into();
+    folder.write("limit.json", &scenario);
+}
+
+fn only_finding(folder: &Folder) -> String {
+    let document = folder.read_json("out/fuzz.json");
+    let [finding] = &document["findings"].as_array().unwrap()[..] else { panic!("{document}") };
+    finding["id"].as_str().unwrap().to_owned()
+}
+
+#[test]
+#[ignore = "needs several seconds"]
+fn a_finding_is_retried_on_its_changed_source_file() {
+    let folder = Folder::new();
+    let night =
+        |options: &str| folder.run(&format!("fuzz {options} --seeds 1 --reduction 5% --out out"));
+    with_limit(&folder, 100);
+    assert_eq!(night("limit.json --seed 1").0, Some(1));
+    let id = only_finding(&folder);
+    // This retry replaces `finding.json`, which then no longer names the source.
+    assert_eq!(night("limit.json --seed 2").0, Some(1));
+
+    with_limit(&folder, 200);
+    let (exit, text, _) = night("limit.json --seed 3");
+    assert!(exit == Some(1) && text.contains("(known)") && !text.contains("Closed"), "{text}");
+    let stored = folder.read_json(&format!("out/findings/{id}/scenario.json"));
+    assert_eq!(stored["expect"]["at_most"]["max_ms_without_leader"], 200);
+
+    with_limit(&folder, 20_000);
+    for options in ["./limit.json --seed 4", "./limit.json --seed 4 --resume"] {
+        let (exit, text, error) = night(options);
+        assert_eq!(exit, Some(0), "{text}{error}");
+        assert!(
+            in_one_row(&text).contains(&format!("Closed: the source file of out/findings/{id}/")),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn a_finding_that_is_set_aside_fails_no_run_and_passes_none() {
+    let folder = Folder::new();
+    with_limit(&folder, 100);
+    let night = |options: &str| {
+        folder.run(&format!("fuzz limit.json --seeds 1 --reduction 0% --out out {options}"))
+    };
+    let (exit, text, _) = night("");
+    let option = format!("--set-aside {}", only_finding(&folder));
+    assert!(exit == Some(1) && in_one_row(&text).contains(&option), "{text}");
+    let (exit, text, error) = night(&option);
+    assert_eq!(exit, Some(3), "{text}{error}");
+    assert!(in_one_row(&text).contains("which is set aside"), "{text}");
+    assert_eq!(folder.read_json("out/fuzz.json")["seeds"], 1, "the finding is not retried");
 }

@@ -26,6 +26,7 @@ mod process;
 mod programs;
 mod report;
 mod schema;
+mod self_test;
 mod stories;
 mod support;
 #[path = "toy/toy_system.rs"]

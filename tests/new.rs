@@ -6,9 +6,11 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+const ACTION: &str = ".github/actions/interregnum/action.yml";
+
 /// Returns the files that the command should write for a template, with their paths in the crate.
 fn template_files(template: &str) -> Vec<(String, String)> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("template");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/template");
     let (other, mut common): (Vec<_>, Vec<_>) =
         read_files(&folder).into_iter().partition(|(path, _)| path.starts_with("register/"));
     let (short, rest): (Vec<_>, Vec<_>) =
@@ -81,7 +83,7 @@ fn packages_of_the_command_contain_the_templates() {
     let (exit, packed, error) =
         process::run(Command::new(env!("CARGO")).args(arguments).current_dir(root));
     assert_eq!(exit, Some(0), "{error}");
-    for folder in ["template", "examples/programs"] {
+    for folder in ["examples/template", "examples/programs", "examples/scenarios"] {
         for (path, _) in read_files(&root.join(folder)) {
             let path = format!("{folder}/{path}");
             assert!(packed.lines().any(|packed| packed == path), "{path} is missing");
@@ -106,8 +108,30 @@ fn an_example_is_copied_into_a_new_or_an_empty_folder() {
         let workflow = written.remove(".github/workflows/fuzz.yml").unwrap();
         assert!(workflow.contains(&format!("recommends {template}-server ")), "{workflow}");
         assert!(!workflow.contains("WORKLOAD"), "{workflow}");
+        assert!(workflow.contains("uses: ./.github/actions/interregnum"), "{workflow}");
+        assert!(written.remove(ACTION).is_some());
         assert_eq!(written, read_files(&examples.join(template)));
     }
+}
+
+#[test]
+fn the_template_of_scenarios_passes_and_installs_this_revision() {
+    let folder = Folder::new();
+    fs::create_dir(folder.join(".git")).unwrap();
+    let (exit, _, error) = folder.run("new . --template scenarios --source git@example.org:i.git");
+    assert_eq!(exit, Some(0), "{error}");
+    let mut written = read_files(folder.path());
+    let mut template =
+        read_files(&Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/scenarios"));
+    let action = written.remove(ACTION).unwrap();
+    assert!(template.remove(ACTION).is_some());
+    assert_eq!(written, template);
+    assert!(action.contains("URL: \"ssh://git@example.org/i.git\"\n"), "{action}");
+    let revision = action.split_once("REVISION: \"").unwrap().1.split_once('"').unwrap().0;
+    let (_, version, _) = folder.run("--version");
+    assert!(version.contains(revision.trim_start_matches('v')), "{revision}: {version}");
+    let (exit, text, error) = folder.run("run scenarios --seeds 0..2");
+    assert_eq!(exit, Some(0), "{text}{error}");
 }
 
 #[test]
@@ -117,7 +141,7 @@ fn an_example_replaces_nothing() {
     for (args, expected) in [
         (".", "error: .: this is not an empty folder and was not changed; "),
         ("client.py", "error: client.py: this is not an empty folder and was not changed; "),
-        ("good --source .", "error: this template is no crate, so it needs no --source"),
+        ("good --source .", "error: good: . does not contain the source of Interregnum"),
     ] {
         let (exit, _, error) = folder.run(&format!("new {args} --template etcd"));
         assert_eq!(exit, Some(2), "{args:?}");
@@ -250,4 +274,11 @@ fn the_workflows_use_the_origin_of_a_clone() {
     let manifest = folder.read("good/Cargo.toml");
     let source = r#"{ git = "https://example.org/i.git", rev = ""#;
     assert_eq!(manifest.matches(source).count(), 5, "{manifest}");
+    assert_eq!(folder.run("new files --template scenarios --source clone").0, Some(0));
+    let commit = &manifest.split_once(source).unwrap().1[..40];
+    let action = folder.read(&format!("files/{ACTION}"));
+    assert!(
+        action.contains("\"https://example.org/i.git\"") && action.contains(commit),
+        "{action}"
+    );
 }

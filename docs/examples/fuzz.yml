@@ -1,5 +1,5 @@
 # Fuzzes every night on four machines of GitHub Actions, and opens an issue for each new bug, with the scenario that
-# shows it. Copy it to .github/workflows/. For a protocol of your own, replace `interregnum` by the name of its program.
+# shows it. It replaces .github/workflows/nightly.yml in a repository from `interregnum new FOLDER --template scenarios`.
 name: Fuzz
 
 on:
@@ -16,7 +16,16 @@ env:
   FOR: 1h
 
 jobs:
+  # Only this job builds the command, if the cache does not have it.
+  install:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+      - uses: ./.github/actions/interregnum
+
   fuzz:
+    needs: install
     strategy:
       fail-fast: false
       matrix:
@@ -25,7 +34,7 @@ jobs:
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v7
-      - run: cargo install --locked --path .
+      - uses: ./.github/actions/interregnum
       # What earlier nights have found is tried first.
       - uses: actions/cache/restore@v6
         with:
@@ -54,7 +63,7 @@ jobs:
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v7
-      - run: cargo install --locked --path .
+      - uses: ./.github/actions/interregnum
       - uses: actions/download-artifact@v8
         with:
           pattern: fuzz-*

@@ -1,8 +1,7 @@
 # Tests the servers with new seeds for 30 minutes every night.
 #
-# Set the variable INTERREGNUM_URL of this repository to the git URL of Interregnum. If the example fails, as its README says,
-# so does this job. To repeat a failure on another computer, unpack the artifact with `tar --extract --preserve-permissions`,
-# and run the printed command in its folder, with `./interregnum`.
+# If the example fails, as its README says, so does this job. To repeat a failure on another computer, unpack the artifact with
+# `tar --extract --preserve-permissions`, and run the printed command in its folder, with `./interregnum`.
 name: Fuzz
 
 on:
@@ -23,15 +22,12 @@ jobs:
     timeout-minutes: 90
     env:
       DEBIAN_FRONTEND: noninteractive
-      URL: ${{ vars.INTERREGNUM_URL }}
     steps:
       - uses: actions/checkout@v7
       # Programs can list this folder, so it must have the same names as the artifact.
       - run: rm -rf .git
-      - name: Install Interregnum
-        run: |
-          cargo install --locked --root "$RUNNER_TEMP" --git "${URL:?set the variable INTERREGNUM_URL}" interregnum
-          cp "$RUNNER_TEMP/bin/interregnum" .
+      - uses: ./.github/actions/interregnum
+      - run: cp "$(command -v interregnum)" .
       - name: Put the servers into a root folder
         run: |
           apt-get update

@@ -321,6 +321,8 @@ pub(crate) struct AuditArgs {
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
     #[command(flatten)]
+    pub(crate) reduction: ReductionArgs,
+    #[command(flatten)]
     pub(crate) output: OutputArgs,
 }
 

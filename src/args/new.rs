@@ -6,11 +6,11 @@ use std::path::PathBuf;
 #[derive(Debug, ClapArgs)]
 pub(crate) struct NewArgs {
     /// The folder to create, with any missing parent folders. For a crate, its last part becomes the name of the protocol.
-    /// An example with real servers can also go into an empty folder, such as `.`. Existing files are never changed.
+    /// The other templates can also go into an empty folder, such as `.`. Existing files are never changed.
     #[arg(value_name = "FOLDER")]
     pub(crate) path: PathBuf,
-    /// The source of Interregnum that the crate depends on: a folder or the URL of a git repository. With a URL, the
-    /// crate can be built on any computer. Default: the folder from which this command was built.
+    /// The source of Interregnum that a crate depends on, and that the workflows install: a folder or the URL of a git
+    /// repository. With a URL, they work on any computer. Default: the folder from which this command was built.
     #[arg(long, value_name = "DIR|URL")]
     pub(crate) source: Option<String>,
     /// The protocol or the example to begin with.
@@ -27,6 +27,8 @@ pub(crate) enum Template {
     Leader,
     /// Every node can write a value to a majority. There is no leader. It implements `System`.
     Register,
+    /// Two scenario files, and workflows that test them on every push and every night. It needs no Rust.
+    Scenarios,
     /// Three real nodes of etcd, and a client in Python. It needs no Rust.
     Etcd,
     /// Real nodes of Redis with sentinels, and a client in Python. It needs no Rust.

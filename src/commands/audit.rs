@@ -13,10 +13,12 @@ use interregnum_reports::audit::{AuditResults, AuditedBug};
 use interregnum_reports::diagnostic::format_problems;
 use interregnum_reports::failure::Investigation;
 use interregnum_reports::{documents, github, junit, terminal};
-use interregnum_sim::campaign::audit::{PrepareBugError, PreparedBug, try_planted_bug};
+use interregnum_sim::campaign::audit::{
+    BugTrial, CatchResult, PrepareBugError, PreparedBug, try_planted_bug,
+};
 use interregnum_sim::campaign::{Seeds, SimulatorFailure};
 use interregnum_sim::check::{BugExemption, PlantedBug};
-use interregnum_sim::internal::plain_name;
+use interregnum_sim::internal::{Cause, find_cause, plain_name};
 use interregnum_sim::registry::{AnySystem, LoadedScenario, load_scenario};
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::verdict::Verdict;
@@ -78,8 +80,8 @@ fn search_for_bugs(program: &Program, args: &AuditArgs, io: &mut Io) -> CliResul
 }
 
 /// Tries the chosen planted bugs one after the other. For each, a scenario with the bug is run until it fails. Then its
-/// sound twin, the same scenario without the bug, must pass. An interrupt or an error of the simulator ends the audit,
-/// but the results so far are still reported.
+/// sound twin, the same scenario without the bug, must pass, and so must the reduced run without the bug. An interrupt or
+/// an error of the simulator ends the audit, but the results so far are still reported.
 pub(crate) fn audit(program: &Program, args: &AuditArgs, io: &mut Io) -> CliResult {
     if args.explore {
         return search_for_bugs(program, args, io);
@@ -208,8 +210,13 @@ impl AuditSession<'_> {
             self.program.replay_command(Path::new(bug.id), loaded, seed, fingerprint)
         };
         let seeds = Seeds { first: 0, count: self.args.seeds };
-        let trial = try_planted_bug(prepared, seeds, &self.pool, &self.progress)
-            .map_err(|failure| (failure.clone(), command(&prepared.planted, failure.seed, None)))?;
+        let with_command = |failure: SimulatorFailure| {
+            let replay = command(&prepared.planted, failure.seed, None);
+            (failure, replay)
+        };
+        let mut trial =
+            try_planted_bug(prepared, seeds, &self.pool, &self.progress).map_err(with_command)?;
+        self.check_cause(candidate.system, prepared, &mut trial).map_err(with_command)?;
         let case = self.program.scenario_info(Path::new(bug.id), &prepared.planted);
         let planted_command = |failed: Option<&Outcome>| match failed {
             Some(failed) => command(&prepared.planted, failed.seed, Some(failed.fingerprint)),
@@ -225,6 +232,34 @@ impl AuditSession<'_> {
         Ok(audited)
     }
 
+    /// Takes the credit for a failure away from the planted bug, if the reduced run also fails without it.
+    fn check_cause(
+        &mut self,
+        system: &dyn AnySystem,
+        bug: &PreparedBug,
+        trial: &mut BugTrial,
+    ) -> Result<(), SimulatorFailure> {
+        let Some(failed) = &trial.failed else { return Ok(()) };
+        if !trial.is_passed() {
+            return Ok(());
+        }
+        let effort = self.args.reduction.effort;
+        match find_cause(system, &bug.planted.scenario, failed, effort, &self.progress)? {
+            None => trial.catch = CatchResult::Inconclusive,
+            Some(Cause::PlantedBug) => {}
+            Some(Cause::TrueBug) => {
+                trial.catch = CatchResult::NeverDeviated;
+                let note = format!(
+                    "{}: the reduced run also fails without this planted bug, so the system or a check has a true bug; \
+                     with --out, the audit stores a reduced scenario",
+                    bug.mutant.id
+                );
+                self.progress.line.suspend(|| self.io.print_note_line(&note));
+            }
+        }
+        Ok(())
+    }
+
     /// Reduces and records the failed run for a report. If the sound twin failed, takes its run, which is the worse problem.
     /// The results of an audit have no place for the explanation, so its page is made from the recording.
     fn investigate(&mut self, system: &dyn AnySystem, bug: &PreparedBug, audited: &mut AuditedBug) {
@@ -237,6 +272,7 @@ impl AuditSession<'_> {
         };
         let mut investigation = Investigation::new(system, &loaded.scenario, &self.progress);
         investigation.reduces = true;
+        investigation.effort = self.args.reduction.effort;
         investigation.records = true;
         investigation.explains_original = true;
         let mut failure = investigation.investigate(run);

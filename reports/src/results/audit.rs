@@ -211,6 +211,9 @@ impl AuditedBug {
     /// Returns the result for people. If the bug was caught but its sound twin did not hold, the text says so.
     #[must_use]
     pub fn result_text(&self) -> String {
+        if self.catch == Some(CatchResult::NeverDeviated) && self.failed.is_some() {
+            return "not the cause of the failure".to_owned();
+        }
         let twin = self.twin.as_ref().map(SoundTwin::verdict);
         let is_caught = self.catch == Some(CatchResult::Caught);
         let note = match twin {

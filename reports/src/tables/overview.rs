@@ -4,6 +4,7 @@ use super::scenario::{count_runs, doubts_about_servers, sort_by_number};
 use super::{Section, Text, Tone, counted, listed};
 use crate::formatting::{abridged, finding_text, format_count, format_number, format_time};
 use crate::fuzz::{CampaignResults, Course, FoundBug};
+use crate::internal::RETRY_FILE;
 use crate::json::CommandResults;
 use crate::results::summary::combine_properties;
 use crate::tables::reasons;
@@ -108,16 +109,19 @@ impl Overview {
         }
         let verified = format_number(campaign.verified);
         overview.effort = format!("{by_verdict}; {verified} checked for determinism");
-        let fixed = campaign.fixed_findings().map(|known| {
-            let advice = "Move it to your scenarios to keep it as a regression test";
-            Text::toned(Tone::Good, format!("Fixed: {} no longer fails. {advice}", known.case.path))
+        let fixed = campaign.fixed_findings().map(describe_fixed);
+        let closing = campaign.findings.first().map(|finding| {
+            Text::from(format!(
+                "To close a finding, correct the bug or its scenario file. If it will stay, add `--set-aside {}` to the campaign.",
+                finding.id
+            ))
         });
         let further = campaign.describe_further_findings(out);
         let further = further.map(|text| Text::from(text).with_link(campaign.further_file.clone()));
         let columns = ["Finding", "Failure", ">Runs", "First seen in"];
         overview.failures =
             Section::new("Findings", &columns, campaign.findings.iter().map(finding_row))
-                .with_notes(fixed.chain(further));
+                .with_notes(fixed.chain(further).chain(closing));
         let (example, inconclusive) = inconclusive_runs(results.summaries);
         let last_new = course.describe().map(Text::from);
         overview
@@ -224,17 +228,36 @@ fn finding_row(FoundBug { id, what, runs, scenario, seed, known, .. }: &FoundBug
     vec![name, cut(what).into(), Text::number(*runs), format!("{scenario}, seed {seed:#x}").into()]
 }
 
-/// Says in which systems the campaign has found a planted bug. A system in which it has not is among the doubts.
+/// Describes a finding of an earlier campaign whose retries have not failed.
+fn describe_fixed(known: &ScenarioSummary) -> Text {
+    let path = &known.case.path;
+    let text = if Path::new(path).ends_with(RETRY_FILE) {
+        format!(
+            "Closed: the source file of {path} has changed, and no longer fails with its seed. If you have only hidden a true \
+             bug, the other scenarios in that folder still show it."
+        )
+    } else {
+        format!(
+            "Fixed: {path} no longer fails. Move it to your scenarios to keep it as a regression test"
+        )
+    };
+    Text::toned(Tone::Good, text)
+}
+
+/// Names the planted bugs that the campaign has found. A system without one is among the doubts.
 fn self_test(campaign: &CampaignResults) -> Option<Text> {
     let (proofs, untested): (Vec<_>, Vec<_>) =
         campaign.proofs.iter().partition(|proof| proof.bugs > 0);
-    let found = proofs.iter().filter(|proof| proof.found.is_some()).count();
+    let caught = proofs.iter().filter_map(|proof| proof.found.as_ref());
+    let names = Vec::from_iter(caught.map(|bug| bug.mutant.as_str()));
+    let found = names.len();
+    let names = names.join(", ");
     let untested: String =
         untested.iter().map(|proof| format!("; {} has no planted bugs", proof.system)).collect();
     let tone = if found > 0 && found == proofs.len() { Tone::Good } else { Tone::Untested };
     let systems = format_count(proofs.len() as u64, "system");
     let text = format!(
-        "Self-test: these runs can find bugs, because they found a planted one in {found} of {systems}{untested}"
+        "Self-test: these runs can find bugs, because they found a planted one in {found} of {systems} ({names}){untested}"
     );
     let text =
         if found == 0 { format!("Self-test: no planted bug was found{untested}") } else { text };

@@ -94,7 +94,7 @@ pub enum CatchResult {
     CaughtByOther,
     /// Every seed passed, although the bug had an effect.
     Survived,
-    /// The bug never had an effect, so the runs prove nothing.
+    /// The bug never had an effect, or the reduced run also fails without it. So the runs prove nothing.
     NeverDeviated,
 }
 

@@ -4,6 +4,7 @@
 //! thread pool and decides when to stop. This module reads no clock.
 
 pub mod audit;
+pub(crate) mod cause;
 pub mod compare;
 mod conformance;
 mod determinism;

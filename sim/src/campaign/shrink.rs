@@ -158,6 +158,11 @@ impl Effort {
         Self(self.0.saturating_mul(4))
     }
 
+    /// Returns a quarter of this effort, rounded up.
+    pub(crate) const fn lowered(self) -> Self {
+        Self(self.0.div_ceil(4))
+    }
+
     fn of(self, amount: u64) -> u64 {
         amount.saturating_mul(self.0.into()) / 100
     }

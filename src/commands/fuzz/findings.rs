@@ -2,6 +2,7 @@
 //! same failure.
 
 use super::CampaignPlan;
+use super::source::Source;
 use super::status::CampaignStatus;
 use crate::files::{persist, write_error, write_temporary_files};
 use crate::output::node_folders::replace_folder;
@@ -117,7 +118,8 @@ fn read<T: DeserializeOwned>(out: &Path, id: &str) -> Option<T> {
     stored::decode(&mut text.as_slice()).ok()
 }
 
-/// Stores a new finding at once. The original scenario is kept if a later campaign finds the same failure.
+/// Stores a new finding at once. If a later campaign finds the same failure, the original scenario is kept, unless its source
+/// file has changed.
 pub(super) fn store_finding(
     plan: &CampaignPlan<'_>,
     loaded: &LoadedScenario,
@@ -126,8 +128,21 @@ pub(super) fn store_finding(
     let seed = Some(Seed(finding_file.found.seed));
     let scenario = Scenario { seed, schema: None, ..loaded.scenario.clone() };
     let folder = finding_folder(plan, &finding_file.found);
-    if !finding_file.found.known || !folder.join(SCENARIO_FILE).is_file() {
+    let first_run = finding_file.found.seeds.first();
+    let source = first_run.and_then(|run| Source::of_run(plan, run.scenario, run.seed));
+    let is_outdated = match (&source, Source::read(plan, &folder)) {
+        (Some(source), Some(earlier)) => source.replaces(&earlier),
+        _ => false,
+    };
+    if is_outdated || !finding_file.found.known || !folder.join(SCENARIO_FILE).is_file() {
         write_files(&folder, &[scenario_file(SCENARIO_FILE, &scenario)])?;
+    }
+    if is_outdated {
+        // A finding that was not reduced has no such file.
+        _ = fs::remove_file(folder.join(SMALLEST_FILE));
+    }
+    if let Some(source) = source {
+        source.write(&folder)?;
     }
     write_finding(plan, finding_file, None)
 }
@@ -226,7 +241,7 @@ fn finding_folder(plan: &CampaignPlan<'_>, finding: &FoundBug) -> PathBuf {
     plan.args.out.join(FINDINGS_FOLDER).join(&finding.id)
 }
 
-fn scenario_file(name: &str, scenario: &Scenario) -> ReportFile {
+pub(super) fn scenario_file(name: &str, scenario: &Scenario) -> ReportFile {
     let text = to_formatted_json(scenario);
     ReportFile { path: name.to_owned(), text }
 }
@@ -245,7 +260,7 @@ fn write_finding(
 }
 
 /// Writes files into the folder of a finding.
-fn write_files(folder: &Path, files: &[ReportFile]) -> Result<(), String> {
+pub(super) fn write_files(folder: &Path, files: &[ReportFile]) -> Result<(), String> {
     for (file, name) in write_temporary_files(folder, files)? {
         place_finding_file(folder, file, name)?;
     }

@@ -9,8 +9,9 @@ use interregnum_core::Fingerprint;
 use interregnum_reports::format_count;
 use interregnum_reports::fuzz::{CampaignResults, Course};
 use interregnum_reports::stored;
+use interregnum_sim::campaign::proof::CaughtBug;
 use serde::{Deserialize, Serialize};
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, ErrorKind, Write};
 use std::path::{Path, PathBuf};
@@ -38,6 +39,16 @@ pub(super) struct Schedule {
     /// The hash of the programs' folders. It is no part of the campaign's identity, because each shard may build its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) root_hash: Option<String>,
+    /// For each system, the run with which the self-test of an earlier campaign last caught a planted bug.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) earlier_catches: BTreeMap<String, EarlierCatch>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct EarlierCatch {
+    /// The path of the scenario, because another campaign may number its scenarios differently.
+    pub(super) path: String,
+    pub(super) caught: CaughtBug,
 }
 
 /// The content of a line.

@@ -12,7 +12,9 @@ mod journal;
 mod merge;
 mod report;
 mod resume;
+mod self_test;
 mod session;
+mod source;
 mod status;
 
 pub(super) use merge::merge;
@@ -146,11 +148,11 @@ impl<'s> CampaignPlan<'s> {
     /// campaigns to the scenarios.
     fn load_state(&mut self, io: &mut Io) -> Result<(CampaignResults, Schedule), String> {
         let out = &self.args.out;
-        let (mut earlier, schedule) = self.load_journal(io)?.unzip();
+        let (mut earlier, schedule) = self.load_journal(io)?;
         let has_chaos = |index: &usize| self.scenarios[*index].scenario.chaos.is_some();
         let chaos_scenarios = Some((0..self.given_count).filter(has_chaos).collect());
         let root_hash = self.args.root_hash.clone();
-        let mut schedule = Schedule { chaos_scenarios, root_hash, ..schedule.unwrap_or_default() };
+        let mut schedule = Schedule { chaos_scenarios, root_hash, ..schedule };
         schedule.started_at.get_or_insert_with(SystemTime::now);
         let finding_paths = match &earlier {
             Some(earlier) => {
@@ -162,7 +164,7 @@ impl<'s> CampaignPlan<'s> {
                 };
                 earlier.known_findings().map(|summary| to_path(&summary.case.path)).collect()
             }
-            None => findings::known_scenarios(out)?,
+            None => self.files_to_retry()?,
         };
         for path in finding_paths {
             if let Ok(loaded) = input::try_load_scenario(self.program, &path) {
@@ -183,6 +185,18 @@ impl<'s> CampaignPlan<'s> {
         // These fields describe the present command, and the rest is continued.
         let CampaignResults { merged, interrupted, stopped, planned, error, .. } = new_state;
         Ok((CampaignResults { merged, interrupted, stopped, planned, error, ..earlier }, schedule))
+    }
+
+    /// Returns a scenario file for each finding of earlier campaigns that is not set aside.
+    fn files_to_retry(&self) -> Result<Vec<PathBuf>, String> {
+        let mut files = Vec::new();
+        for stored in findings::known_scenarios(&self.args.out)? {
+            let folder = stored.parent().unwrap_or(&stored);
+            if !self.args.set_aside.iter().any(|id| folder.ends_with(id)) {
+                files.push(source::file_to_retry(self, stored)?);
+            }
+        }
+        Ok(files)
     }
 
     /// Returns the number of runs for this many seeds, including retries of earlier findings.

@@ -1,7 +1,7 @@
 //! Decides whether a command continues a campaign of its folder, or starts a new one.
 
 use super::CampaignPlan;
-use super::journal::{self, JournalContent, Schedule};
+use super::journal::{self, EarlierCatch, JournalContent, Schedule};
 use crate::args::CampaignSeed;
 use crate::files::write_error;
 use crate::io::Io;
@@ -10,11 +10,12 @@ use interregnum_reports::format_count;
 use interregnum_reports::fuzz::CampaignResults;
 
 impl CampaignPlan<'_> {
-    /// Returns the state from which the campaign continues, or `None` for a new campaign. Prints which of the two it is.
+    /// Returns the state from which the campaign continues, or `None` for a new campaign, and the schedule of either. Prints
+    /// which of the two it is.
     pub(super) fn load_journal(
         &mut self,
         io: &mut Io,
-    ) -> Result<Option<(CampaignResults, Schedule)>, String> {
+    ) -> Result<(Option<CampaignResults>, Schedule), String> {
         let args = self.args;
         let JournalContent { state: mut stored, damage } =
             journal::read(&args.out).map_err(|error| write_error(&args.out, &error))?;
@@ -39,7 +40,11 @@ impl CampaignPlan<'_> {
             let journal = journal.display();
             io.print_note_line(&format!("{journal}: the journal is damaged: {damage}; {next}"));
         }
-        Ok(continued)
+        Ok(match (continued, stored) {
+            (Some((state, schedule)), _) => (Some(state), schedule),
+            (None, Some((state, schedule))) => (None, schedule_after(&state, schedule)),
+            (None, None) => (None, Schedule::default()),
+        })
     }
 
     /// Lets a repeated task of a Slurm array keep the part that its folder has. That part may be from an earlier
@@ -97,4 +102,18 @@ impl CampaignPlan<'_> {
             io.print_note_line(line);
         }
     }
+}
+
+/// Returns the schedule of a new campaign. Of the replaced one, it keeps only the runs that have caught planted bugs.
+fn schedule_after(replaced: &CampaignResults, schedule: Schedule) -> Schedule {
+    let mut earlier_catches = schedule.earlier_catches;
+    for proof in &replaced.proofs {
+        if let Some(caught) = &proof.found
+            && let Some(summary) = replaced.scenarios.get(caught.scenario)
+        {
+            let catch = EarlierCatch { path: summary.case.path.clone(), caught: caught.clone() };
+            earlier_catches.insert(proof.system.clone(), catch);
+        }
+    }
+    Schedule { earlier_catches, ..Schedule::default() }
 }

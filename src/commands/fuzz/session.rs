@@ -11,13 +11,14 @@ use super::CampaignPlan;
 use super::findings::{self, RETRY_SEEDS};
 use super::further_findings::FurtherFindings;
 use super::journal::{Entry, Journal, Schedule};
+use super::self_test::run_self_test;
 use super::status::CampaignStatus;
 use crate::io::Io;
 use crate::signals::is_interrupted;
 use interregnum_reports::fuzz::{CampaignResults, FindingFile, FurtherFinding, Smallest};
+use interregnum_reports::internal::RETRY_FILE;
 use interregnum_reports::{KeptRun, RunRecord};
 use interregnum_sim::campaign::fuzz::{FuzzCampaign, JudgedRun, PlannedRun, ScenarioProgress};
-use interregnum_sim::campaign::proof::prove_detection;
 use interregnum_sim::campaign::signature::Signature;
 use interregnum_sim::campaign::{Campaign, RepeatedRuns, Seeds, SimulatorFailure};
 use interregnum_sim::run::monitor::Monitor as _;
@@ -117,20 +118,14 @@ impl<'s> CampaignSession<'s> {
 
     /// Plants bugs of each system into its scenarios, and checks that the campaign can find one.
     fn try_planted_bugs(&mut self) -> Result<(), String> {
-        let CampaignPlan { program, given_count, first_seed, shard, pool, .. } = self.plan;
+        let CampaignPlan { program, given_count, .. } = self.plan;
         let scenarios = &self.plan.scenarios[..*given_count];
         let is_in_campaign = |id: &str| scenarios.iter().any(|loaded| loaded.scenario.system == id);
         for system in program.registry.iter().filter(|system| is_in_campaign(system.id())) {
             if self.state.proofs.iter().any(|proof| proof.system == system.id()) {
                 continue;
             }
-            match prove_detection(
-                system,
-                scenarios,
-                (*first_seed, *shard),
-                pool,
-                &self.status.time_limit(),
-            ) {
+            match run_self_test((self.plan, &self.status), &self.schedule, system) {
                 Ok(proof) => self.state.proofs.extend(proof),
                 Err(failure) => {
                     let message =
@@ -164,12 +159,14 @@ impl<'s> CampaignSession<'s> {
                 }
                 next_seed = next_seed.wrapping_add(1);
                 let planned = PlannedRun { scenario: number, seed: outcome.seed, verified: false };
-                let mut judgement = judge(&loaded.scenario, &outcome);
-                if judgement.verdict == Verdict::Inconclusive {
+                let judgement = judge(&loaded.scenario, &outcome);
+                let mut run =
+                    self.unless_set_aside(JudgedRun { turn: planned, outcome, judgement });
+                if run.judgement.verdict == Verdict::Inconclusive {
                     // For such a small scenario, only a failure matters.
-                    judgement = Judgement { verdict: Verdict::Passed, reasons: Vec::new() };
+                    run.judgement = Judgement { verdict: Verdict::Passed, reasons: Vec::new() };
                 }
-                result = self.record_run(JudgedRun { turn: planned, outcome, judgement });
+                result = self.record_run(run);
                 continue_if_ok(&result)
             });
             result?;
@@ -203,7 +200,7 @@ impl<'s> CampaignSession<'s> {
                 runs_left -= 1;
                 // Each line of the journal must have a run either in the round or in the sums.
                 self.schedule.round.pop_front();
-                result = self.record_run(run);
+                result = self.record_run(self.unless_set_aside(run));
                 continue_if_ok(&result)
             });
             result?;
@@ -238,6 +235,20 @@ impl<'s> CampaignSession<'s> {
         let path = self.io.stderr_style().printable(&path.display().to_string());
         self.state.error =
             Some(format!("{}\n{replay}", self.plan.program.describe_error(path, failure)));
+    }
+
+    /// Makes a run inconclusive if it shows a finding that is set aside. It has not passed, because it ended at that failure.
+    fn unless_set_aside(&self, mut run: JudgedRun) -> JudgedRun {
+        if run.judgement.verdict != Verdict::Failed {
+            return run;
+        }
+        let scenario = &self.plan.scenarios[run.turn.scenario].scenario;
+        let id = Signature::new(scenario, &run.outcome, &run.judgement).id();
+        if self.plan.args.set_aside.contains(&id) {
+            let reason = format!("the run shows the finding {id}, which is set aside");
+            run.judgement = Judgement { verdict: Verdict::Inconclusive, reasons: vec![reason] };
+        }
+        run
     }
 
     /// Counts a run, and stores a finding if the run shows one.
@@ -292,7 +303,7 @@ impl<'s> CampaignSession<'s> {
         }
         finding.known = is_known;
         self.schedule.course.findings.insert(finding.id.clone(), self.status.seconds());
-        if scenario >= self.plan.given_count {
+        if scenario >= self.plan.given_count && !path.ends_with(RETRY_FILE) {
             // An earlier campaign has already shrunk this finding.
             finding.smallest = findings::read_finding(&self.plan.args.out, &finding.id)
                 .and_then(|earlier| earlier.found.smallest);

@@ -1,7 +1,10 @@
-//! `interregnum new`: creates a crate with a small protocol, or copies a folder of `examples/programs/`.
+//! `interregnum new`: creates a crate with a small protocol, or copies `examples/scenarios/` or a folder of
+//! `examples/programs/`.
 //!
 //! The files of a crate come from `examples/template/`, which is compiled and tested with this project. Only the name changes, and the
 //! location of Interregnum's crates. They are not published, so they come from a folder or a git repository.
+
+mod source;
 
 use crate::Program;
 use crate::args::{NewArgs, Template};
@@ -10,16 +13,13 @@ use crate::files::{plain_io_error, temporary_folder, write_new_file};
 use crate::io::Io;
 use interregnum_reports::shell_quoted;
 use interregnum_sim::registry::AnySystem;
+use source::{PinnedSource, SourceLocation, find_source};
 use std::fs;
 use std::io;
 use std::path::Path;
-use std::process::Command;
 
 /// The name of the crate in the template.
 const TEMPLATE_NAME: &str = "my-protocol";
-
-/// The location of Interregnum in the template's manifest.
-const TEMPLATE_SOURCE: &str = "path = \"..";
 
 /// The first step of each workflow in the template.
 const CHECKOUT_STEP: &str = "      - uses: actions/checkout@v7\n";
@@ -31,35 +31,42 @@ type TemplateFile = (&'static str, &'static str);
 ///
 /// The manifest has another name in `examples/template/`, because cargo leaves folders with a `Cargo.toml` out of packages.
 const COMMON_FILES: [TemplateFile; 10] = [
-    ("Cargo.toml", include_str!("../../examples/template/Cargo.toml.template")),
-    ("Cargo.lock", include_str!("../../Cargo.lock")),
-    ("rust-toolchain.toml", include_str!("../../rust-toolchain.toml")),
-    ("rustfmt.toml", include_str!("../../rustfmt.toml")),
-    ("clippy.toml", include_str!("../../examples/template/clippy.toml")),
-    (".gitignore", include_str!("../../examples/template/.gitignore")),
-    ("src/server.rs", include_str!("../../examples/template/src/server.rs")),
-    ("scenarios/restarts.json", include_str!("../../examples/template/scenarios/restarts.json")),
-    (".github/workflows/test.yml", include_str!("../../examples/template/.github/workflows/test.yml")),
-    (".github/workflows/nightly.yml", include_str!("../../examples/template/.github/workflows/nightly.yml")),
+    ("Cargo.toml", include_str!("../../../examples/template/Cargo.toml.template")),
+    ("Cargo.lock", include_str!("../../../Cargo.lock")),
+    ("rust-toolchain.toml", include_str!("../../../rust-toolchain.toml")),
+    ("rustfmt.toml", include_str!("../../../rustfmt.toml")),
+    ("clippy.toml", include_str!("../../../examples/template/clippy.toml")),
+    (".gitignore", include_str!("../../../examples/template/.gitignore")),
+    ("src/server.rs", include_str!("../../../examples/template/src/server.rs")),
+    ("scenarios/restarts.json", include_str!("../../../examples/template/scenarios/restarts.json")),
+    (
+        ".github/workflows/test.yml",
+        include_str!("../../../examples/template/.github/workflows/test.yml"),
+    ),
+    (
+        ".github/workflows/nightly.yml",
+        include_str!("../../../examples/template/.github/workflows/nightly.yml"),
+    ),
 ];
 
 /// Lists files of a folder of this project.
 macro_rules! files_in {
     ($folder:literal: $($path:literal),* $(,)?) => {
-        &[$(($path, include_str!(concat!("../../", $folder, $path)))),*]
+        &[$(($path, include_str!(concat!("../../../", $folder, $path)))),*]
     };
 }
 
 /// The protocol whose test is a `Simulation`.
 const SHORT_FILES: &[TemplateFile] = &[
-    ("src/protocol.rs", include_str!("../../examples/register.rs")),
-    ("src/main.rs", include_str!("../../examples/template/short/src/main.rs")),
-    ("src/hosting.rs", include_str!("../../examples/template/short/src/hosting.rs")),
-    ("scenarios/chaos.json", include_str!("../../examples/template/short/scenarios/chaos.json")),
+    ("src/protocol.rs", include_str!("../../../examples/register.rs")),
+    ("src/main.rs", include_str!("../../../examples/template/short/src/main.rs")),
+    ("src/hosting.rs", include_str!("../../../examples/template/short/src/hosting.rs")),
+    ("scenarios/chaos.json", include_str!("../../../examples/template/short/scenarios/chaos.json")),
 ];
 
 /// The `main.rs` of the other protocols.
-const SYSTEM_MAIN: TemplateFile = ("src/main.rs", include_str!("../../examples/template/src/main.rs"));
+const SYSTEM_MAIN: TemplateFile =
+    ("src/main.rs", include_str!("../../../examples/template/src/main.rs"));
 
 /// The protocol with a leader. A folder of scenarios has the name of the system.
 const LEADER_FILES: &[TemplateFile] = files_in!("examples/template/":
@@ -81,6 +88,22 @@ const REGISTER_FILES: &[TemplateFile] = files_in!("examples/template/register/":
     "scenarios/audit/my-protocol/answers-early.json",
 );
 
+/// A repository of scenario files.
+const SCENARIO_FILES: &[TemplateFile] = files_in!("examples/scenarios/":
+    "README.md",
+    ".gitignore",
+    "scenarios/failover.json",
+    "scenarios/random-faults.json",
+    ".github/workflows/test.yml",
+    ".github/workflows/nightly.yml",
+);
+
+/// The steps with which the workflows of all examples install the command. A crate builds its own command instead.
+const INSTALL_ACTION: TemplateFile = (
+    ".github/actions/interregnum/action.yml",
+    include_str!("../../../examples/scenarios/.github/actions/interregnum/action.yml"),
+);
+
 /// A test of real servers.
 struct Example {
     files: &'static [TemplateFile],
@@ -90,7 +113,7 @@ struct Example {
     workload: Option<&'static str>,
 }
 
-const SERVERS_WORKFLOW: &str = include_str!("../../examples/programs/fuzz.yml");
+const SERVERS_WORKFLOW: &str = include_str!("../../../examples/programs/fuzz.yml");
 
 const ETCD: Example = Example {
     files: files_in!("examples/programs/etcd/": "README.md", "programs.json", "client.py", "replacement.json", "operator/singleton_driver_replace"),
@@ -159,6 +182,7 @@ pub(crate) fn create_project(program: &Program, args: &NewArgs, io: &mut Io) -> 
         Template::Register => {
             create_protocol(program, args, &[REGISTER_FILES, &[SYSTEM_MAIN]].concat(), io)
         }
+        Template::Scenarios => copy_scenarios(args, io),
         Template::Etcd => copy_example(&ETCD, args, io),
         Template::Redis => copy_example(&REDIS, args, io),
         Template::Patroni => copy_example(&PATRONI, args, io),
@@ -169,17 +193,48 @@ pub(crate) fn create_project(program: &Program, args: &NewArgs, io: &mut Io) -> 
     }
 }
 
+fn copy_scenarios(args: &NewArgs, io: &mut Io) -> CliResult {
+    let source = write_with_action(SCENARIO_FILES, args)?;
+    let name = io.stderr_style().printable(&args.path.display().to_string());
+    let scenarios = shell_quoted(&args.path.join("scenarios"));
+    io.print_note(&format!(
+        "wrote the scenarios to {name}; to try them:\n  interregnum run {scenarios} --seeds 0..50\n\
+         the workflows in .github run them on every push and every night, and README.md explains the files\n"
+    ));
+    print_installed_source(&source, io);
+    Ok(Exit::Passed)
+}
+
 fn copy_example(example: &Example, args: &NewArgs, io: &mut Io) -> CliResult {
-    let name = args.path.display().to_string();
-    if args.source.is_some() {
-        return Err("this template is no crate, so it needs no --source".to_owned().into());
-    }
     let Example { packages, workload, .. } = example;
     let workload = workload.map_or(String::new(), |name| format!(" --workload {name}"));
     let workflow =
         SERVERS_WORKFLOW.replace("PACKAGES", packages).replace(" --workload WORKLOAD", &workload);
     let files = [example.files, &[(".github/workflows/fuzz.yml", &workflow)]].concat();
-    write_example(&args.path, &files).map_err(|error| {
+    let source = write_with_action(&files, args)?;
+    let name = io.stderr_style().printable(&args.path.display().to_string());
+    let programs = shell_quoted(&args.path.join("programs.json"));
+    io.print_note(&format!(
+        "wrote the example to {name}; to try it on Debian 12:\n  sudo apt-get install {packages}\n  \
+         interregnum run --programs {programs}{workload} --seeds 0..10 --out report\n\
+         .github/workflows/fuzz.yml runs it every night in CI, and README.md explains the example\n"
+    ));
+    print_installed_source(&source, io);
+    Ok(Exit::Passed)
+}
+
+/// Writes the files of an example, and the action that its workflows use. Returns what that action installs.
+fn write_with_action(files: &[(&str, &str)], args: &NewArgs) -> Result<PinnedSource, String> {
+    let name = args.path.display();
+    let source = match find_source(args.source.as_deref()) {
+        Ok(location) => location.pinned(),
+        Err(reason) if args.source.is_some() => return Err(format!("{name}: {reason}")),
+        // Only the workflows need the source.
+        Err(_) => PinnedSource::without_url(),
+    };
+    let (path, template) = INSTALL_ACTION;
+    let action = source.action(template);
+    write_example(&args.path, &[files, &[(path, &action)]].concat()).map_err(|error| {
         let reason = match error.kind() {
             io::ErrorKind::AlreadyExists => {
                 "this is not an empty folder and was not changed".to_owned()
@@ -188,21 +243,28 @@ fn copy_example(example: &Example, args: &NewArgs, io: &mut Io) -> CliResult {
         };
         format!("{name}: {reason}; choose a new or an empty folder that can be written")
     })?;
-    let name = io.stderr_style().printable(&name);
-    let programs = shell_quoted(&args.path.join("programs.json"));
-    io.print_note(&format!(
-        "wrote the example to {name}; to try it on Debian 12:\n  sudo apt-get install {packages}\n  \
-         interregnum run --programs {programs}{workload} --seeds 0..10 --out report\n\
-         .github/workflows/fuzz.yml runs it every night in CI, and README.md explains the example\n"
-    ));
-    Ok(Exit::Passed)
+    Ok(source)
+}
+
+fn print_installed_source(source: &PinnedSource, io: &mut Io) {
+    let (action, _) = INSTALL_ACTION;
+    if source.is_remote() {
+        io.print_note_line(&format!("CI installs revision {} of Interregnum", source.revision));
+    } else {
+        io.print_note_line(&format!(
+            "CI needs a git URL of Interregnum that GitHub can reach; give it with --source, or put it into {action}"
+        ));
+    }
 }
 
 /// Writes all files or none. Unlike a crate, the folder is not put in place by a rename, because a shell may be in it.
 fn write_example(folder: &Path, files: &[(&str, &str)]) -> io::Result<()> {
     fs::create_dir_all(folder)?;
-    if fs::read_dir(folder)?.next().is_some() {
-        return Err(io::ErrorKind::AlreadyExists.into());
+    for entry in fs::read_dir(folder)? {
+        // The clone of a new repository counts as empty.
+        if entry?.file_name() != ".git" {
+            return Err(io::ErrorKind::AlreadyExists.into());
+        }
     }
     for (count, (path, text)) in files.iter().enumerate() {
         if let Err(error) = write_file_of_example(&folder.join(path), text) {
@@ -286,103 +348,6 @@ fn is_valid_name(name: &str) -> bool {
     name.starts_with(|c: char| c.is_ascii_lowercase()) && name.split('-').all(is_word)
 }
 
-/// The location of Interregnum for the new crate.
-enum SourceLocation {
-    /// The absolute path of a folder.
-    Folder(String),
-    /// The URL of a git repository.
-    Git(String),
-}
-
-/// Returns the location given by `--source`, or else the folder from which this command was built.
-fn find_source(requested: Option<&str>) -> Result<SourceLocation, String> {
-    if let Some(url) =
-        requested.filter(|requested| requested.contains("://") || requested.starts_with("git@"))
-    {
-        // Cargo refuses the short form `git@HOST:PATH`.
-        let url = match url.split_once(':') {
-            Some((host, path)) if !url.contains("://") => {
-                format!("ssh://{host}/{}", path.trim_start_matches('/'))
-            }
-            _ => url.to_owned(),
-        };
-        return Ok(SourceLocation::Git(url));
-    }
-    let folder = Path::new(requested.unwrap_or(env!("CARGO_MANIFEST_DIR")));
-    let has_source = folder.join("Cargo.toml").is_file() && folder.join("sim/Cargo.toml").is_file();
-    let absolute = if has_source { folder.canonicalize().ok() } else { None };
-    let absolute = absolute.and_then(|path| path.to_str().map(str::to_owned));
-    absolute.map(SourceLocation::Folder).ok_or_else(|| {
-        let folder = folder.display();
-        format!(
-            "{folder} does not contain the source of Interregnum, which the new crate needs; use --source with its \
-             folder or its git repository"
-        )
-    })
-}
-
-impl SourceLocation {
-    /// Returns the step that lets a workflow build the crate without a folder of this computer. There is none unless that
-    /// folder is a clone of a repository on a server.
-    fn workflow_step(&self) -> Option<String> {
-        let Self::Folder(folder) = self else { return None };
-        let git = |args: &[&str]| {
-            // With this option, the repository of another project around the folder does not count.
-            let output = Command::new("git")
-                .arg("--git-dir=.git")
-                .args(args)
-                .current_dir(folder)
-                .output()
-                .ok()?;
-            output
-                .status
-                .success()
-                .then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
-        };
-        let url = public_url(&git(&["config", "remote.origin.url"])?)?;
-        // The server does not have local commits.
-        let commit = git(&["merge-base", "HEAD", "origin/HEAD"])?;
-        let source = format!(r#"git = "{url}", rev = "{commit}""#);
-        let edit = format!(r#"/^interregnum/ s|path = "[^"]*"|{source}|"#);
-        Some(format!(
-            "      - name: Use the repository of Interregnum\n        run: sed -i '{edit}' Cargo.toml\n"
-        ))
-    }
-
-    /// Returns the template's manifest with this location.
-    fn manifest(&self, template: &str) -> String {
-        // A JSON string is also a valid TOML string.
-        let quoted = |text: &str| serde_json::Value::from(text).to_string();
-        match self {
-            Self::Folder(folder) => {
-                // The template's path continues with a subfolder, so the quotation mark at the end is left out.
-                let folder = quoted(folder);
-                let unclosed = folder.strip_suffix('"').unwrap_or(&folder);
-                template.replace(TEMPLATE_SOURCE, &format!("path = {unclosed}"))
-            }
-            Self::Git(url) => {
-                let with_url = |line: &str| {
-                    let (name, rest) = line.split_once(TEMPLATE_SOURCE)?;
-                    let (_, rest) = rest.split_once('"')?;
-                    Some(format!("{name}git = {}{rest}\n", quoted(url)))
-                };
-                let to_line = |line: &str| with_url(line).unwrap_or_else(|| format!("{line}\n"));
-                template.lines().map(to_line).collect()
-            }
-        }
-    }
-}
-
-/// Returns the HTTPS form of a repository's URL. It leaves out the user and the password, because it goes into a workflow.
-fn public_url(url: &str) -> Option<String> {
-    let place = match url.strip_prefix("git@") {
-        Some(place) => place.replacen(':', "/", 1),
-        None => url.strip_prefix("https://")?.rsplit('@').next()?.to_owned(),
-    };
-    let is_plain = place.chars().all(|c| c.is_ascii_alphanumeric() || "./:_~-".contains(c));
-    is_plain.then(|| format!("https://{place}"))
-}
-
 /// Writes all files or none: the folder gets its name after everything is in it.
 fn write_crate(
     folder: &Path,
@@ -424,19 +389,5 @@ mod tests {
         for wrong in ["", "-a", "a-", "a--b", "1a", "Ring", "my_protocol", "a b", "é", ".."] {
             assert!(!is_valid_name(wrong), "{wrong}");
         }
-    }
-
-    #[test]
-    fn the_manifest_contains_the_location_of_the_source() {
-        let template = COMMON_FILES[0].1;
-        let folder = SourceLocation::Folder("/a \"b\"".to_owned()).manifest(template);
-        assert!(folder.contains(r#"interregnum = { path = "/a \"b\"", def"#), "{folder}");
-        assert!(folder.contains(r#"interregnum-sim = { path = "/a \"b\"/sim" }"#), "{folder}");
-        let git = SourceLocation::Git("https://example.org/i.git".to_owned()).manifest(template);
-        assert!(
-            git.contains(r#"interregnum-host = { git = "https://example.org/i.git" }"#),
-            "{git}"
-        );
-        assert!(!git.contains("path"), "{git}");
     }
 }

@@ -20,7 +20,24 @@ jobs:
           path: interregnum-fuzz
           key: fuzz-${{ github.run_id }}
           restore-keys: fuzz-
+      - uses: actions/cache/restore@v6
+        id: build
+        with:
+          path: |
+            ~/.cargo/registry
+            ~/.cargo/git
+            target
+          key: release-${{ hashFiles('rust-toolchain.toml', 'Cargo.lock') }}
       - run: cargo build --release
+      # The build is stored at once, so that it is kept even if the night finds a bug.
+      - uses: actions/cache/save@v6
+        if: steps.build.outputs.cache-hit != 'true'
+        with:
+          path: |
+            ~/.cargo/registry
+            ~/.cargo/git
+            target
+          key: ${{ steps.build.outputs.cache-primary-key }}
       - run: cargo run --release -- fuzz scenarios --for 1h --seed "$GITHUB_RUN_ID"
       - uses: actions/cache/save@v6
         if: ${{ !cancelled() }}

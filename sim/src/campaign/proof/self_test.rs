@@ -1,0 +1,192 @@
+//! Chooses the runs with which a campaign looks for a planted bug, and makes them.
+
+use super::{CaughtBug, DetectionProof};
+use crate::campaign::cause::{Cause, find_cause};
+use crate::campaign::fuzz::Shard;
+use crate::campaign::shrink::Effort;
+use crate::campaign::{SimulatorFailure, run_in_order, run_once};
+use crate::check::PlantedBug;
+use crate::registry::{AnySystem, LoadedScenario};
+use crate::run::monitor::Monitor;
+use crate::run::outcome::Outcome;
+use crate::run::verdict::{Verdict, judge};
+use crate::scenario::Scenario;
+use rayon::ThreadPool;
+use std::ops::ControlFlow;
+
+/// The number of runs that a system gets with any budget. A bug that one run in twenty shows is then missed less than once in
+/// a million campaigns.
+const MIN_RUNS: u64 = 300;
+
+/// The search ends after this many failures that a true bug has caused. Each costs a reduction, and the campaign is likely to
+/// find that bug itself.
+const MAX_TRUE_FAILURES: u32 = 3;
+
+/// The search of a campaign for a planted bug of one system.
+pub struct SelfTest<'t> {
+    /// The system whose bugs are planted.
+    pub system: &'t dyn AnySystem,
+    /// The scenarios of the campaign, of any system.
+    pub scenarios: &'t [LoadedScenario],
+    /// The first seed of the campaign.
+    pub first_seed: u64,
+    /// The part of the campaign.
+    pub shard: Shard,
+    /// The effort of the campaign's reductions.
+    pub effort: Effort,
+    /// The run that an earlier campaign caught a bug with. It is tried first.
+    pub earlier: Option<CaughtBug>,
+    /// Takes the number of runs so far, and returns true if the campaign's budget allows more than the first 300.
+    pub has_budget: &'t dyn Fn(u64) -> bool,
+}
+
+/// A run with a planted bug.
+#[derive(Clone, Copy)]
+struct Attempt {
+    bug: &'static PlantedBug,
+    /// The index in the scenarios of the campaign.
+    scenario: usize,
+    seed: u64,
+}
+
+/// A run that has failed by one of the properties that may catch its bug.
+struct Failure {
+    caught: CaughtBug,
+    planted: Scenario,
+    outcome: Outcome,
+}
+
+/// The order of the attempts.
+struct Order {
+    earlier: Option<Attempt>,
+    bugs: &'static [PlantedBug],
+    /// The indices of the system's scenarios.
+    scenarios: Vec<usize>,
+    /// The indices of those that get the runs beyond `MIN_RUNS`.
+    later_scenarios: Vec<usize>,
+    first_seed: u64,
+}
+
+impl Order {
+    /// With two bugs and three scenarios, attempts 0 and 1 try both bugs in the first scenario, attempts 2 to 5 in the
+    /// others, and attempt 6 begins again with another seed. An earlier catch comes before them all.
+    fn attempt(&self, number: u64) -> Attempt {
+        let number = match self.earlier {
+            Some(earlier) if number == 0 => return earlier,
+            Some(_) => number - 1,
+            None => number,
+        };
+        let scenarios = if number < MIN_RUNS { &self.scenarios } else { &self.later_scenarios };
+        let bug_count = self.bugs.len() as u64;
+        let scenario_count = scenarios.len() as u64;
+        Attempt {
+            bug: &self.bugs[to_index(self.first_seed.wrapping_add(number) % bug_count)],
+            scenario: scenarios[to_index(number / bug_count % scenario_count)],
+            seed: self.first_seed.wrapping_add(number / bug_count / scenario_count),
+        }
+    }
+}
+
+impl SelfTest<'_> {
+    /// Makes runs until one catches its bug, or the budget is spent. Returns `None` if `monitor` cancelled it.
+    ///
+    /// # Errors
+    /// Fails if the simulator panicked.
+    pub fn run(
+        &self,
+        pool: &ThreadPool,
+        monitor: &dyn Monitor,
+    ) -> Result<Option<DetectionProof>, SimulatorFailure> {
+        let Self { system, scenarios, effort, .. } = *self;
+        let order = self.order();
+        let bugs = order.bugs.len();
+        let mut proof =
+            DetectionProof { system: system.id().to_owned(), bugs, runs: 0, found: None };
+        if bugs == 0 || order.scenarios.is_empty() {
+            return Ok(Some(proof));
+        }
+        let may_continue = |runs| runs < MIN_RUNS || (self.has_budget)(runs);
+        for _ in 0..MAX_TRUE_FAILURES {
+            if !may_continue(proof.runs) {
+                break;
+            }
+            let first = proof.runs;
+            let job =
+                |number| make_attempt(system, scenarios, order.attempt(first + number), monitor);
+            let mut failure = None;
+            run_in_order(pool, monitor, u64::MAX - first, job, |result| {
+                let Some(result) = result else { return ControlFlow::Break(()) };
+                proof.runs += 1;
+                failure = result;
+                if failure.is_none() && may_continue(proof.runs) {
+                    ControlFlow::Continue(())
+                } else {
+                    ControlFlow::Break(())
+                }
+            })?;
+            let Some(Failure { caught, planted, outcome }) = failure else {
+                let is_cancelled = monitor.is_cancelled() && may_continue(proof.runs);
+                return Ok((!is_cancelled).then_some(proof));
+            };
+            match find_cause(system, &planted, &outcome, effort, monitor)? {
+                None => return Ok(None),
+                Some(Cause::PlantedBug) => {
+                    proof.found = Some(caught);
+                    break;
+                }
+                Some(Cause::TrueBug) => {}
+            }
+        }
+        Ok(Some(proof))
+    }
+
+    fn order(&self) -> Order {
+        let bugs = self.system.mutants();
+        let mut scenarios = Vec::new();
+        let mut with_random_faults = Vec::new();
+        for (index, loaded) in self.scenarios.iter().enumerate() {
+            if loaded.scenario.system == self.system.id() {
+                scenarios.push(index);
+                with_random_faults.extend(loaded.scenario.chaos.is_some().then_some(index));
+            }
+        }
+        // A rare bug needs rare faults, which few lists have.
+        let later_scenarios =
+            if with_random_faults.is_empty() { scenarios.clone() } else { with_random_faults };
+        let mut earlier = None;
+        if let Some(CaughtBug { mutant, scenario, seed, .. }) = &self.earlier
+            && scenarios.contains(scenario)
+            && let Some(bug) = bugs.iter().find(|bug| bug.id == mutant)
+        {
+            earlier = Some(Attempt { bug, scenario: *scenario, seed: *seed });
+        }
+        let first_seed = self.first_seed.wrapping_add(self.shard.index.into());
+        Order { earlier, bugs, scenarios, later_scenarios, first_seed }
+    }
+}
+
+/// Returns `None` if `monitor` cancelled the run, and `Some(None)` if the run does not catch its bug.
+fn make_attempt(
+    system: &dyn AnySystem,
+    scenarios: &[LoadedScenario],
+    Attempt { bug, scenario, seed }: Attempt,
+    monitor: &dyn Monitor,
+) -> Result<Option<Option<Failure>>, SimulatorFailure> {
+    let mutant = bug.id.to_owned();
+    let planted = Scenario { mutant: Some(mutant.clone()), ..scenarios[scenario].scenario.clone() };
+    // Some settings disable the rule that the bug changes. The system may then refuse the bug.
+    let Ok(prepared) = system.prepare(&planted) else { return Ok(Some(None)) };
+    let Some(outcome) = run_once(&*prepared, seed, monitor)? else { return Ok(None) };
+    let Some(violation) = &outcome.violation else { return Ok(Some(None)) };
+    if judge(&planted, &outcome).verdict != Verdict::Failed
+        || !bug.is_caught_by(&violation.invariant)
+    {
+        return Ok(Some(None));
+    }
+    let caught = CaughtBug { mutant, scenario, seed, invariant: violation.invariant.clone() };
+    Ok(Some(Some(Failure { caught, planted, outcome })))
+}
+
+fn to_index(number: u64) -> usize {
+    usize::try_from(number).unwrap_or_default()
+}

@@ -1,0 +1,97 @@
+//! The scenario file of the user in which a finding was found.
+//!
+//! A finding has its own copy of that scenario. If the mistake was in the file, such as a limit that is too tight, that copy
+//! would fail for ever. So a campaign retries the seed on the file once the file has changed.
+
+use super::CampaignPlan;
+use super::findings::{read_finding, scenario_file, write_files};
+use interregnum_core::Fingerprint;
+use interregnum_reports::documents::ReportFile;
+use interregnum_reports::internal::RETRY_FILE;
+use interregnum_sim::registry::LoadedScenario;
+use interregnum_sim::run::outcome::{as_hex, as_text};
+use interregnum_sim::scenario::{Scenario, Seed};
+use serde::{Deserialize, Serialize};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// It has JSON, but no extension, so that nothing takes it for a scenario.
+const SOURCE_FILE: &str = "source";
+
+/// The run of a user's file that last showed a finding.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Source {
+    /// The path of the file, as the user named it.
+    scenario: String,
+    #[serde(with = "as_text")]
+    scenario_hash: Fingerprint,
+    #[serde(with = "as_hex")]
+    seed: u64,
+}
+
+impl Source {
+    /// Reads the source of the finding in this folder.
+    pub(super) fn read(plan: &CampaignPlan<'_>, folder: &Path) -> Option<Self> {
+        if let Ok(text) = fs::read(folder.join(SOURCE_FILE)) {
+            return serde_json::from_slice(&text).ok();
+        }
+        // A finding of an earlier version names its source until its first retry.
+        let stored = read_finding(&plan.args.out, folder.file_name()?.to_str()?)?;
+        let seed = stored.found.seed;
+        Some(Self { scenario: stored.case.path, scenario_hash: stored.case.hash, seed })
+    }
+
+    /// Returns the source of a run of the campaign's scenario with this number.
+    pub(super) fn of_run(plan: &CampaignPlan<'_>, number: usize, seed: u64) -> Option<Self> {
+        let path = &plan.paths[number];
+        if number < plan.given_count {
+            let scenario = path.display().to_string();
+            return Some(Self { scenario, scenario_hash: plan.scenarios[number].hash, seed });
+        }
+        let earlier = Self::read(plan, path.parent()?)?;
+        match earlier.changed_file(plan) {
+            Some(changed) if path.ends_with(RETRY_FILE) => {
+                Some(Self { scenario_hash: changed.hash, seed, ..earlier })
+            }
+            _ => Some(earlier),
+        }
+    }
+
+    pub(super) fn write(&self, folder: &Path) -> Result<(), String> {
+        let text = serde_json::to_string(self).map_err(|error| error.to_string())? + "\n";
+        write_files(folder, &[ReportFile { path: SOURCE_FILE.to_owned(), text }])
+    }
+
+    /// Returns true if this is another state of the file of `earlier`.
+    pub(super) fn replaces(&self, earlier: &Self) -> bool {
+        is_same_file(Path::new(&self.scenario), Path::new(&earlier.scenario))
+            && self.scenario_hash != earlier.scenario_hash
+    }
+
+    /// Returns the present scenario of the file, if the campaign has it and it has changed.
+    fn changed_file<'p>(&self, plan: &'p CampaignPlan<'_>) -> Option<&'p LoadedScenario> {
+        let given = &plan.paths[..plan.given_count];
+        let number = given.iter().position(|path| is_same_file(path, Path::new(&self.scenario)))?;
+        let loaded = &plan.scenarios[number];
+        (loaded.hash != self.scenario_hash).then_some(loaded)
+    }
+}
+
+/// Takes a stored scenario of an earlier finding, and returns the file with which the campaign retries that finding.
+pub(super) fn file_to_retry(plan: &CampaignPlan<'_>, stored: PathBuf) -> Result<PathBuf, String> {
+    let Some(folder) = stored.parent() else { return Ok(stored) };
+    let Some(source) = Source::read(plan, folder) else { return Ok(stored) };
+    let Some(changed) = source.changed_file(plan) else { return Ok(stored) };
+    let seed = Some(Seed(source.seed));
+    let scenario = Scenario { seed, schema: None, ..changed.scenario.clone() };
+    write_files(folder, &[scenario_file(RETRY_FILE, &scenario)])?;
+    Ok(folder.join(RETRY_FILE))
+}
+
+/// A built-in scenario has no file, so only its name can be compared.
+fn is_same_file(one: &Path, other: &Path) -> bool {
+    match (one.canonicalize(), other.canonicalize()) {
+        (Ok(one), Ok(other)) => one == other,
+        _ => one == other,
+    }
+}
