@@ -104,10 +104,7 @@ fn a_finding_is_retried_on_its_changed_source_file() {
     for options in ["./limit.json --seed 4", "./limit.json --seed 4 --resume"] {
         let (exit, text, error) = night(options);
         assert_eq!(exit, Some(0), "{text}{error}");
-        assert!(
-            in_one_row(&text).contains(&format!("Closed: the source file of out/findings/{id}/")),
-            "{text}"
-        );
+        assert!(in_one_row(&text).contains(&format!("Closed: out/findings/{id}/")), "{text}");
     }
 }
 

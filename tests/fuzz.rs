@@ -472,8 +472,9 @@ fn a_report_leaves_parts_of_other_campaigns_out() {
 #[ignore = "needs several seconds"]
 fn earlier_findings_are_tried_first() {
     let folder = failing_scenarios();
-    let night =
-        |seed| folder.run(&format!("fuzz found/lease.json --seeds 3 --out nights --seed {seed}"));
+    let night_with =
+        |file, seed| folder.run(&format!("fuzz {file} --seeds 3 --out nights --seed {seed}"));
+    let night = |seed| night_with("found/lease.json", seed);
     let (exit, text, error) = night("20261217");
     assert_eq!(exit, Some(1), "{error}");
     assert!(!text.contains("(known)"), "{text}");
@@ -491,11 +492,13 @@ fn earlier_findings_are_tried_first() {
     assert!(error.contains("nights: starting a new campaign instead of the one with"), "{error}");
     assert!(error.contains("use --resume"), "{error}");
 
-    // Fix the bug.
+    // Fix the bug. Its source file stays as it is, as after a change of the code.
+    folder.write("fixed.json", folder.read("found/lease.json"));
+    let night = |seed| night_with("fixed.json", seed);
     let findings = fs::read_dir(folder.join("nights/findings")).unwrap();
     let mut files =
         findings.map(|entry| entry.unwrap().path().join("smallest.json")).collect::<Vec<_>>();
-    files.push(folder.join("found/lease.json"));
+    files.push(folder.join("fixed.json"));
     for file in &files {
         let mut scenario: Value = serde_json::from_slice(&fs::read(file).unwrap()).unwrap();
         assert!(scenario.as_object_mut().unwrap().remove("mutant").is_some());

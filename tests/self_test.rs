@@ -83,5 +83,7 @@ fn a_bug_is_credited_only_if_the_reduced_run_passes_without_it() {
     assert!(text.contains("not the cause of the failure"), "{text}");
     assert!(in_one_row(&error).contains("also fails without this planted bug"), "{error}");
     let (exit, text) = fuzz(&faulty, &folder, &["--seeds", "2"]);
-    assert!(exit == Exit::Inconclusive && text.contains("no planted bug was found"), "{text}");
+    assert!(exit == Exit::Inconclusive && text.contains("needs no planted bug"), "{text}");
+    // The campaign's own runs miss the true bug, but the next campaign retries it.
+    assert_eq!(fuzz(&faulty, &folder, &["--seeds", "2"]).0, Exit::Failed);
 }

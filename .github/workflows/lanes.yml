@@ -18,10 +18,6 @@ permissions:
 
 env:
   CARGO_TERM_COLOR: always
-  # In a container, the checkout belongs to another user.
-  GIT_CONFIG_COUNT: 1
-  GIT_CONFIG_KEY_0: safe.directory
-  GIT_CONFIG_VALUE_0: "*"
   SCRIPT: .ci/${{ inputs.script }}
 
 jobs:
@@ -31,6 +27,8 @@ jobs:
     container: rust:1-bookworm
     steps:
       - uses: actions/checkout@v7
+      # In a container, the checkout belongs to another user.
+      - run: git config --global --add safe.directory '*'
       - run: |
           "$SCRIPT" build
       # An artifact does not keep the permissions of files.
@@ -57,6 +55,8 @@ jobs:
         with:
           # Some steps read earlier releases.
           fetch-depth: 0
+      # In a container, the checkout belongs to another user.
+      - run: git config --global --add safe.directory '*'
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

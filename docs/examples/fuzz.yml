@@ -48,7 +48,7 @@ jobs:
         if: always()
         with:
           path: fuzz
-          key: fuzz-${{ matrix.part }}-${{ github.run_id }}
+          key: fuzz-${{ matrix.part }}-${{ github.run_id }}-${{ github.run_attempt }}
       - uses: actions/upload-artifact@v7
         if: always()
         with:

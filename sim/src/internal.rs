@@ -1,8 +1,8 @@
 //! Items for the other crates of this project. They may change in any release.
 
-pub use crate::campaign::cause::{Cause, find_cause};
+pub use crate::campaign::cause::{Cause, TrueFailure, find_cause};
 pub use crate::campaign::file_names::plain_name;
-pub use crate::campaign::proof::self_test::SelfTest;
+pub use crate::campaign::proof::self_test::{SelfTest, SelfTestResult};
 pub use crate::campaign::recording::failure_trace::trace_servers;
 pub use crate::campaign::recording::program_evidence::EvidenceRequest;
 pub use crate::cluster::property_time::{ClockReading, PropertyTime};

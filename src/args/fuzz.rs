@@ -41,8 +41,8 @@ pub(crate) struct FuzzArgs {
     /// one starts.
     #[arg(long)]
     pub(crate) resume: bool,
-    /// Do not fail for the finding with this id, such as A2-1f2e3d4c; may be given several times. Runs that show it count
-    /// as inconclusive.
+    /// Do not retry the finding with this id, such as A2-1f2e3d4c, and count the runs that show it as inconclusive; may
+    /// be given several times.
     #[arg(long, value_name = "ID")]
     pub(crate) set_aside: Vec<String>,
     /// Run only part K of N, counted from 0, so that N machines can share a campaign. `auto/N` reads K from the

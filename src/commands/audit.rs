@@ -247,11 +247,11 @@ impl AuditSession<'_> {
         match find_cause(system, &bug.planted.scenario, failed, effort, &self.progress)? {
             None => trial.catch = CatchResult::Inconclusive,
             Some(Cause::PlantedBug) => {}
-            Some(Cause::TrueBug) => {
+            Some(Cause::TrueBug(_)) => {
                 trial.catch = CatchResult::NeverDeviated;
                 let note = format!(
                     "{}: the reduced run also fails without this planted bug, so the system or a check has a true bug; \
-                     with --out, the audit stores a reduced scenario",
+                     to see it, add --out, and remove `mutant` from the reduced scenario",
                     bug.mutant.id
                 );
                 self.progress.line.suspend(|| self.io.print_note_line(&note));

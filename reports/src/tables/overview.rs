@@ -112,7 +112,7 @@ impl Overview {
         let fixed = campaign.fixed_findings().map(describe_fixed);
         let closing = campaign.findings.first().map(|finding| {
             Text::from(format!(
-                "To close a finding, correct the bug or its scenario file. If it will stay, add `--set-aside {}` to the campaign.",
+                "To close a finding, correct the bug or its scenario file. To keep it without failing, add `--set-aside {}` to the campaign.",
                 finding.id
             ))
         });
@@ -233,8 +233,8 @@ fn describe_fixed(known: &ScenarioSummary) -> Text {
     let path = &known.case.path;
     let text = if Path::new(path).ends_with(RETRY_FILE) {
         format!(
-            "Closed: the source file of {path} has changed, and no longer fails with its seed. If you have only hidden a true \
-             bug, the other scenarios in that folder still show it."
+            "Closed: {path} no longer fails. It is the seed of that finding on your changed scenario file. If the finding was a \
+             bug of the system, also run the other scenarios in its folder."
         )
     } else {
         format!(

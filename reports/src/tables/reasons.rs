@@ -69,6 +69,10 @@ pub(crate) fn of_bug(row: &AuditedBug) -> Option<String> {
             Some(format!("caught by {failed_property}, but {expected} must catch it"))
         }
         CatchResult::Survived => Some(format!("not caught in {seeds}; {expected} must catch it")),
+        CatchResult::NeverDeviated if row.failed.is_some() => {
+            let failed_property = row.caught_by().unwrap_or("a property");
+            Some(format!("{failed_property} has failed, but that failure does not need the bug"))
+        }
         CatchResult::NeverDeviated => Some(format!("the bug had no effect in {seeds}")),
     }
 }

@@ -9,15 +9,24 @@ use super::{SimulatorFailure, run_once};
 use crate::registry::AnySystem;
 use crate::run::monitor::Monitor;
 use crate::run::outcome::Outcome;
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, Seed};
 
 /// The cause of a failed run with a planted bug.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Debug)]
 pub enum Cause {
-    /// The reduced run does not fail without the bug.
+    /// Without the bug, the reduced run does not violate the same property. It is often too short to exercise all others.
     PlantedBug,
-    /// The reduced run also fails without the bug.
-    TrueBug,
+    /// Without the bug, the reduced run violates that property too.
+    TrueBug(Box<TrueFailure>),
+}
+
+/// A failed run without a planted bug.
+#[derive(Debug)]
+pub struct TrueFailure {
+    /// The scenario, with the seed of the run.
+    pub scenario: Scenario,
+    /// The outcome of the run.
+    pub outcome: Outcome,
 }
 
 /// Reduces a failed run, and repeats the result without its planted bug. A run that cannot be reduced is repeated as it is.
@@ -33,7 +42,7 @@ pub fn find_cause(
     monitor: &dyn Monitor,
 ) -> Result<Option<Cause>, SimulatorFailure> {
     let mut reduction = Reduction::new(system, monitor);
-    // Nobody reads this reduction, so it needs only its first and largest gains.
+    // The first steps of a reduction gain the most, and the result need not be easy to read.
     reduction.effort = effort.lowered();
     let reduced = (effort != Effort::NONE).then(|| reduction.shrink(planted, failed));
     let (scenario, seed) = match reduced {
@@ -43,5 +52,10 @@ pub fn find_cause(
     // A scenario that is valid only with the bug cannot fail without it.
     let Ok(sound) = system.prepare(&scenario) else { return Ok(Some(Cause::PlantedBug)) };
     let Some(outcome) = run_once(&*sound, seed, monitor)? else { return Ok(None) };
-    Ok(Some(if outcome.is_failed() { Cause::TrueBug } else { Cause::PlantedBug }))
+    let property = |outcome: &Outcome| Some(outcome.violation.as_ref()?.invariant.clone());
+    if !outcome.is_failed() || property(&outcome) != property(failed) {
+        return Ok(Some(Cause::PlantedBug));
+    }
+    let scenario = Scenario { seed: Some(Seed(seed)), schema: None, ..scenario };
+    Ok(Some(Cause::TrueBug(Box::new(TrueFailure { scenario, outcome }))))
 }

@@ -69,7 +69,7 @@ pub fn prove_detection(
     let effort = Effort::default();
     let has_budget = &|_| false;
     let test = SelfTest { system, scenarios, first_seed, shard, effort, earlier: None, has_budget };
-    test.run(pool, monitor)
+    Ok(test.run(pool, monitor)?.map(|result| result.proof))
 }
 
 pub use crate::compat::campaign::proof::*;

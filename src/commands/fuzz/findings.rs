@@ -16,7 +16,8 @@ use interregnum_reports::stored;
 use interregnum_reports::{KeptRun, ScenarioInfo};
 use interregnum_sim::campaign::run_checked;
 use interregnum_sim::campaign::shrink::{Effort, ShrinkError, ShrunkRun};
-use interregnum_sim::internal::plain_name;
+use interregnum_sim::campaign::signature::Signature;
+use interregnum_sim::internal::{TrueFailure, plain_name};
 use interregnum_sim::registry::LoadedScenario;
 use interregnum_sim::run::verdict::judge;
 use interregnum_sim::scenario::{Expectation, Scenario, Seed, to_formatted_json};
@@ -29,7 +30,7 @@ use tempfile::NamedTempFile;
 /// The folder with one subfolder for each finding.
 pub(super) const FINDINGS_FOLDER: &str = "findings";
 /// The scenarios in such a subfolder.
-const SCENARIO_FILE: &str = "scenario.json";
+pub(super) const SCENARIO_FILE: &str = "scenario.json";
 pub(super) const SMALLEST_FILE: &str = "smallest.json";
 
 /// The number of seeds with which a finding of an earlier campaign is tried again.
@@ -118,8 +119,8 @@ fn read<T: DeserializeOwned>(out: &Path, id: &str) -> Option<T> {
     stored::decode(&mut text.as_slice()).ok()
 }
 
-/// Stores a new finding at once. If a later campaign finds the same failure, the original scenario is kept, unless its source
-/// file has changed.
+/// Stores a new finding at once. If a later campaign finds the same failure, the original scenario is kept, unless the failure
+/// now comes from another file of the user, or from a changed one.
 pub(super) fn store_finding(
     plan: &CampaignPlan<'_>,
     loaded: &LoadedScenario,
@@ -130,21 +131,43 @@ pub(super) fn store_finding(
     let folder = finding_folder(plan, &finding_file.found);
     let first_run = finding_file.found.seeds.first();
     let source = first_run.and_then(|run| Source::of_run(plan, run.scenario, run.seed));
-    let is_outdated = match (&source, Source::read(plan, &folder)) {
-        (Some(source), Some(earlier)) => source.replaces(&earlier),
+    let earlier = Source::read(plan, &folder);
+    let is_outdated = match (&source, &earlier) {
+        (Some(source), Some(earlier)) => source.differs_from(earlier),
         _ => false,
     };
-    if is_outdated || !finding_file.found.known || !folder.join(SCENARIO_FILE).is_file() {
+    let is_new = !finding_file.found.known || !folder.join(SCENARIO_FILE).is_file();
+    if is_new || is_outdated {
         write_files(&folder, &[scenario_file(SCENARIO_FILE, &scenario)])?;
     }
     if is_outdated {
-        // A finding that was not reduced has no such file.
+        // It would be retried in place of the new scenario. A finding that was not reduced has no such file.
         _ = fs::remove_file(folder.join(SMALLEST_FILE));
     }
+    let source = if is_new || is_outdated { source } else { earlier.or(source) };
     if let Some(source) = source {
         source.write(&folder)?;
     }
     write_finding(plan, finding_file, None)
+}
+
+/// Stores a failure that the self-test has met in the scenario with this number, as later campaigns expect a finding. Returns
+/// the path of its scenario. If the folder has that finding already, it stays as it is.
+pub(super) fn store_true_failure(
+    plan: &CampaignPlan<'_>,
+    number: usize,
+    TrueFailure { scenario, outcome }: &TrueFailure,
+) -> Result<PathBuf, String> {
+    let id = Signature::new(scenario, outcome, &judge(scenario, outcome)).id();
+    let folder = plan.args.out.join(FINDINGS_FOLDER).join(id);
+    if let Some(path) = scenario_in(&folder) {
+        return Ok(path);
+    }
+    write_files(&folder, &[scenario_file(SCENARIO_FILE, scenario)])?;
+    if let Some(source) = Source::of_run(plan, number, outcome.seed) {
+        source.write(&folder)?;
+    }
+    Ok(folder.join(SCENARIO_FILE))
 }
 
 /// Adds the events of the run to a stored finding. If a signal interrupts this, [`complete_finding`] repeats it later.

@@ -39,6 +39,9 @@ pub(super) struct Schedule {
     /// The hash of the programs' folders. It is no part of the campaign's identity, because each shard may build its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) root_hash: Option<String>,
+    /// The ids of `--set-aside`. They decide how runs are counted, so a campaign cannot continue with others.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) set_aside: Vec<String>,
     /// For each system, the run with which the self-test of an earlier campaign last caught a planted bug.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) earlier_catches: BTreeMap<String, EarlierCatch>,

@@ -152,7 +152,8 @@ impl<'s> CampaignPlan<'s> {
         let has_chaos = |index: &usize| self.scenarios[*index].scenario.chaos.is_some();
         let chaos_scenarios = Some((0..self.given_count).filter(has_chaos).collect());
         let root_hash = self.args.root_hash.clone();
-        let mut schedule = Schedule { chaos_scenarios, root_hash, ..schedule };
+        let set_aside = self.args.set_aside.clone();
+        let mut schedule = Schedule { chaos_scenarios, root_hash, set_aside, ..schedule };
         schedule.started_at.get_or_insert_with(SystemTime::now);
         let finding_paths = match &earlier {
             Some(earlier) => {

@@ -71,6 +71,7 @@ impl CampaignPlan<'_> {
             && stored.campaign == self.identity(first_seed)
             && stored.shards == [self.shard]
             && schedule.root_hash == self.args.root_hash
+            && schedule.set_aside == self.args.set_aside
     }
 
     /// Says why a new campaign replaces the stored one.
@@ -85,6 +86,8 @@ impl CampaignPlan<'_> {
             "a folder of the programs has changed"
         } else if stored.campaign != self.identity(stored.first) {
             "that one has other scenarios"
+        } else if schedule.set_aside != self.args.set_aside {
+            "that one sets other findings aside"
         } else if stored.shards != [self.shard] {
             "that one has another --shard"
         } else {

@@ -4,8 +4,8 @@ use super::CampaignPlan;
 use super::journal::{EarlierCatch, Schedule};
 use super::status::CampaignStatus;
 use interregnum_sim::campaign::SimulatorFailure;
-use interregnum_sim::campaign::proof::{CaughtBug, DetectionProof};
-use interregnum_sim::internal::SelfTest;
+use interregnum_sim::campaign::proof::CaughtBug;
+use interregnum_sim::internal::{SelfTest, SelfTestResult};
 use interregnum_sim::registry::AnySystem;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -18,7 +18,7 @@ pub(super) fn run_self_test(
     (plan, status): (&CampaignPlan<'_>, &CampaignStatus),
     schedule: &Schedule,
     system: &dyn AnySystem,
-) -> Result<Option<DetectionProof>, SimulatorFailure> {
+) -> Result<Option<SelfTestResult>, SimulatorFailure> {
     let CampaignPlan { args, first_seed, shard, .. } = *plan;
     let scenarios = &plan.scenarios[..plan.given_count];
     let systems = BTreeSet::from_iter(scenarios.iter().map(|loaded| &loaded.scenario.system));

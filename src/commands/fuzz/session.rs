@@ -21,6 +21,7 @@ use interregnum_reports::{KeptRun, RunRecord};
 use interregnum_sim::campaign::fuzz::{FuzzCampaign, JudgedRun, PlannedRun, ScenarioProgress};
 use interregnum_sim::campaign::signature::Signature;
 use interregnum_sim::campaign::{Campaign, RepeatedRuns, Seeds, SimulatorFailure};
+use interregnum_sim::internal::SelfTestResult;
 use interregnum_sim::run::monitor::Monitor as _;
 use interregnum_sim::run::verdict::{Judgement, Verdict, judge};
 use std::ops::ControlFlow;
@@ -126,7 +127,19 @@ impl<'s> CampaignSession<'s> {
                 continue;
             }
             match run_self_test((self.plan, &self.status), &self.schedule, system) {
-                Ok(proof) => self.state.proofs.extend(proof),
+                Ok(None) => {}
+                Ok(Some(SelfTestResult { proof, true_failure })) => {
+                    if let Some((scenario, failure)) = true_failure {
+                        let path = findings::store_true_failure(self.plan, scenario, &failure)?;
+                        let note = format!(
+                            "the self-test has met a failure that needs no planted bug; {} shows it, and the next campaign \
+                             retries it",
+                            path.display()
+                        );
+                        self.status.line.suspend(|| self.io.print_note_line(&note));
+                    }
+                    self.state.proofs.push(proof);
+                }
                 Err(failure) => {
                     let message =
                         format!("internal error, {} with a planted bug: {failure}", system.id());

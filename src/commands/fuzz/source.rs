@@ -4,7 +4,8 @@
 //! would fail for ever. So a campaign retries the seed on the file once the file has changed.
 
 use super::CampaignPlan;
-use super::findings::{read_finding, scenario_file, write_files};
+use super::findings::{SCENARIO_FILE, read_finding, scenario_file, write_files};
+use crate::input;
 use interregnum_core::Fingerprint;
 use interregnum_reports::documents::ReportFile;
 use interregnum_reports::internal::RETRY_FILE;
@@ -23,8 +24,9 @@ const SOURCE_FILE: &str = "source";
 pub(super) struct Source {
     /// The path of the file, as the user named it.
     scenario: String,
+    /// The result of [`content_hash`].
     #[serde(with = "as_text")]
-    scenario_hash: Fingerprint,
+    hash: Fingerprint,
     #[serde(with = "as_hex")]
     seed: u64,
 }
@@ -37,8 +39,12 @@ impl Source {
         }
         // A finding of an earlier version names its source until its first retry.
         let stored = read_finding(&plan.args.out, folder.file_name()?.to_str()?)?;
-        let seed = stored.found.seed;
-        Some(Self { scenario: stored.case.path, scenario_hash: stored.case.hash, seed })
+        let copy = input::try_load_scenario(plan.program, &folder.join(SCENARIO_FILE)).ok()?;
+        Some(Self {
+            scenario: stored.case.path,
+            hash: content_hash(&copy),
+            seed: stored.found.seed,
+        })
     }
 
     /// Returns the source of a run of the campaign's scenario with this number.
@@ -46,12 +52,12 @@ impl Source {
         let path = &plan.paths[number];
         if number < plan.given_count {
             let scenario = path.display().to_string();
-            return Some(Self { scenario, scenario_hash: plan.scenarios[number].hash, seed });
+            return Some(Self { scenario, hash: content_hash(&plan.scenarios[number]), seed });
         }
         let earlier = Self::read(plan, path.parent()?)?;
         match earlier.changed_file(plan) {
             Some(changed) if path.ends_with(RETRY_FILE) => {
-                Some(Self { scenario_hash: changed.hash, seed, ..earlier })
+                Some(Self { hash: content_hash(changed), seed, ..earlier })
             }
             _ => Some(earlier),
         }
@@ -62,10 +68,10 @@ impl Source {
         write_files(folder, &[ReportFile { path: SOURCE_FILE.to_owned(), text }])
     }
 
-    /// Returns true if this is another state of the file of `earlier`.
-    pub(super) fn replaces(&self, earlier: &Self) -> bool {
-        is_same_file(Path::new(&self.scenario), Path::new(&earlier.scenario))
-            && self.scenario_hash != earlier.scenario_hash
+    /// Returns true if this is another file than that of `earlier`, or another state of it.
+    pub(super) fn differs_from(&self, earlier: &Self) -> bool {
+        self.hash != earlier.hash
+            || !is_same_file(Path::new(&self.scenario), Path::new(&earlier.scenario))
     }
 
     /// Returns the present scenario of the file, if the campaign has it and it has changed.
@@ -73,7 +79,7 @@ impl Source {
         let given = &plan.paths[..plan.given_count];
         let number = given.iter().position(|path| is_same_file(path, Path::new(&self.scenario)))?;
         let loaded = &plan.scenarios[number];
-        (loaded.hash != self.scenario_hash).then_some(loaded)
+        (content_hash(loaded) != self.hash).then_some(loaded)
     }
 }
 
@@ -86,6 +92,12 @@ pub(super) fn file_to_retry(plan: &CampaignPlan<'_>, stored: PathBuf) -> Result<
     let scenario = Scenario { seed, schema: None, ..changed.scenario.clone() };
     write_files(folder, &[scenario_file(RETRY_FILE, &scenario)])?;
     Ok(folder.join(RETRY_FILE))
+}
+
+/// Returns a hash of all that decides a verdict. The hash of a scenario leaves its expectation out, which has its limits.
+fn content_hash(loaded: &LoadedScenario) -> Fingerprint {
+    let expect = serde_json::to_string(&loaded.scenario.expect).unwrap_or_default();
+    Fingerprint::of(format!("{} {expect}", loaded.hash).as_str())
 }
 
 /// A built-in scenario has no file, so only its name can be compared.

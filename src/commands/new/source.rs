@@ -57,7 +57,10 @@ impl SourceLocation {
     /// Returns the repository and the revision that workflows install.
     pub(super) fn pinned(&self) -> PinnedSource {
         match self {
-            Self::Git(url) => PinnedSource { url: url.clone(), revision: own_revision() },
+            Self::Git(url) => {
+                let url = public_url(url).unwrap_or_else(|| url.clone());
+                PinnedSource { url, revision: own_revision() }
+            }
             Self::Folder(folder) => {
                 PinnedSource::at_origin_of(folder).unwrap_or_else(|| {
                     match git(folder, &["rev-parse", "HEAD"]) {

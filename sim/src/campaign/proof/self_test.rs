@@ -1,7 +1,7 @@
 //! Chooses the runs with which a campaign looks for a planted bug, and makes them.
 
 use super::{CaughtBug, DetectionProof};
-use crate::campaign::cause::{Cause, find_cause};
+use crate::campaign::cause::{Cause, TrueFailure, find_cause};
 use crate::campaign::fuzz::Shard;
 use crate::campaign::shrink::Effort;
 use crate::campaign::{SimulatorFailure, run_in_order, run_once};
@@ -17,10 +17,6 @@ use std::ops::ControlFlow;
 /// The number of runs that a system gets with any budget. A bug that one run in twenty shows is then missed less than once in
 /// a million campaigns.
 const MIN_RUNS: u64 = 300;
-
-/// The search ends after this many failures that a true bug has caused. Each costs a reduction, and the campaign is likely to
-/// find that bug itself.
-const MAX_TRUE_FAILURES: u32 = 3;
 
 /// The search of a campaign for a planted bug of one system.
 pub struct SelfTest<'t> {
@@ -38,6 +34,14 @@ pub struct SelfTest<'t> {
     pub earlier: Option<CaughtBug>,
     /// Takes the number of runs so far, and returns true if the campaign's budget allows more than the first 300.
     pub has_budget: &'t dyn Fn(u64) -> bool,
+}
+
+/// The result of the search.
+pub struct SelfTestResult {
+    /// What the reports show.
+    pub proof: DetectionProof,
+    /// A failure that needs no planted bug, and the index of the scenario in which it was met. It has ended the search.
+    pub true_failure: Option<(usize, Box<TrueFailure>)>,
 }
 
 /// A run with a planted bug.
@@ -88,7 +92,7 @@ impl Order {
 }
 
 impl SelfTest<'_> {
-    /// Makes runs until one catches its bug, or the budget is spent. Returns `None` if `monitor` cancelled it.
+    /// Makes runs until one fails as its bug should, or the budget is spent. Returns `None` if `monitor` cancelled it.
     ///
     /// # Errors
     /// Fails if the simulator panicked.
@@ -96,48 +100,38 @@ impl SelfTest<'_> {
         &self,
         pool: &ThreadPool,
         monitor: &dyn Monitor,
-    ) -> Result<Option<DetectionProof>, SimulatorFailure> {
+    ) -> Result<Option<SelfTestResult>, SimulatorFailure> {
         let Self { system, scenarios, effort, .. } = *self;
         let order = self.order();
         let bugs = order.bugs.len();
         let mut proof =
             DetectionProof { system: system.id().to_owned(), bugs, runs: 0, found: None };
+        let mut true_failure = None;
         if bugs == 0 || order.scenarios.is_empty() {
-            return Ok(Some(proof));
+            return Ok(Some(SelfTestResult { proof, true_failure }));
         }
-        let may_continue = |runs| runs < MIN_RUNS || (self.has_budget)(runs);
-        for _ in 0..MAX_TRUE_FAILURES {
-            if !may_continue(proof.runs) {
-                break;
-            }
-            let first = proof.runs;
-            let job =
-                |number| make_attempt(system, scenarios, order.attempt(first + number), monitor);
-            let mut failure = None;
-            run_in_order(pool, monitor, u64::MAX - first, job, |result| {
-                let Some(result) = result else { return ControlFlow::Break(()) };
-                proof.runs += 1;
-                failure = result;
-                if failure.is_none() && may_continue(proof.runs) {
-                    ControlFlow::Continue(())
-                } else {
-                    ControlFlow::Break(())
-                }
-            })?;
-            let Some(Failure { caught, planted, outcome }) = failure else {
-                let is_cancelled = monitor.is_cancelled() && may_continue(proof.runs);
-                return Ok((!is_cancelled).then_some(proof));
-            };
+        let job = |number| make_attempt(system, scenarios, order.attempt(number), monitor);
+        let mut failure = None;
+        let mut has_ended = false;
+        run_in_order(pool, monitor, u64::MAX, job, |result| {
+            let Some(result) = result else { return ControlFlow::Break(()) };
+            proof.runs += 1;
+            failure = result;
+            has_ended =
+                failure.is_some() || (proof.runs >= MIN_RUNS && !(self.has_budget)(proof.runs));
+            if has_ended { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        })?;
+        if !has_ended {
+            return Ok(None);
+        }
+        if let Some(Failure { caught, planted, outcome }) = failure {
             match find_cause(system, &planted, &outcome, effort, monitor)? {
                 None => return Ok(None),
-                Some(Cause::PlantedBug) => {
-                    proof.found = Some(caught);
-                    break;
-                }
-                Some(Cause::TrueBug) => {}
+                Some(Cause::PlantedBug) => proof.found = Some(caught),
+                Some(Cause::TrueBug(failure)) => true_failure = Some((caught.scenario, failure)),
             }
         }
-        Ok(Some(proof))
+        Ok(Some(SelfTestResult { proof, true_failure }))
     }
 
     fn order(&self) -> Order {
