@@ -311,7 +311,9 @@ impl<A: App, R: Rules> Paxos<A, R> {
             }
         }
         let blocked_rounds = self.update_blocked_rounds(config);
-        if config.rules.abdicates(blocked_rounds, limit) {
+        if config.rules.abdicates(blocked_rounds, limit)
+            && !self.awaits_slow_promise(config, blocked_rounds.saturating_sub(limit), cx)
+        {
             // Another node may reach the missing data, so let it run first. It gets twice the time after which it would
             // itself give up.
             cx.probe("paxos/gave-up-waiting");

@@ -35,6 +35,10 @@ const MAX_SILENT_TICKS: u64 = 2 * TICKS_BETWEEN_ASKS + 1;
 /// has more work than other nodes. `slow_leader` decides how long such waits may go on.
 const EXTRA_TICKS_FOR_LEADER: u64 = 4;
 
+/// A promise of a slow node takes at most this many times as long as its answers. It syncs two copies, and may first have to
+/// complete both copies of an earlier promise.
+const LAGS_OF_A_PROMISE: u64 = 6;
+
 /// The most questions of each node that wait for a slow disk.
 const MAX_DEFERRED_ASKS: usize = 32;
 
@@ -185,6 +189,23 @@ impl<A: App, R: Rules> Paxos<A, R> {
         config.adaptation == Adaptation::Full
             && Self::adapts(config, cx)
             && !cx.has_bug("keeps-slow-leader")
+    }
+
+    /// Returns true if a proposer that lacks data should keep its ballot, although it is `overdue_rounds` beyond its usual
+    /// limit. A slow node may be the only one with that data, and each new ballot would make its promise begin again.
+    pub(super) fn awaits_slow_promise(
+        &self,
+        config: &Config<R>,
+        overdue_rounds: u32,
+        cx: &mut Context<'_, Self>,
+    ) -> bool {
+        let may_still_promise = |peer: &Peer| {
+            peer.silent_ticks <= MAX_SILENT_TICKS
+                && u64::from(overdue_rounds) < LAGS_OF_A_PROMISE * peer.lag.get()
+        };
+        self.election.timeouts.peers.iter().any(|(_, peer)| may_still_promise(peer))
+            && config.adaptation == Adaptation::Full
+            && Self::adapts(config, cx)
     }
 
     /// Returns true if this node's disk or some other node has recently been slow.
