@@ -205,6 +205,9 @@ impl<A: App, R: Rules> Paxos<A, R> {
     /// Marks the slot as faulty if the record at `disk_slot` is unreadable and may have been acknowledged. Its
     /// `copies` were written under one sync. If one of them is readable, it replaces the others. If one was never
     /// written, the sync never completed, so the entry was not acknowledged.
+    ///
+    /// Even then, a read error makes the slot faulty, because the error may pass. This life would promise without the entry,
+    /// and the next one would report it. A leader could then find it on a majority, and wrongly take it for chosen.
     fn mark_faulty_if_lost(
         &mut self,
         image: &DiskImage<Record<A>>,
@@ -220,7 +223,11 @@ impl<A: App, R: Rules> Paxos<A, R> {
         if !is_unreadable(&DiskPlace { volume: VOLUME, slot: disk_slot }) {
             return;
         }
-        if copies.iter().all(is_unreadable) {
+        let may_return =
+            |place: &DiskPlace| matches!(image.content(*place), SlotContent::Unreadable);
+        let has_readable_copy = copies.iter().any(|place| entry_at(image, slot, *place).is_some());
+        if copies.iter().all(is_unreadable) || (!has_readable_copy && copies.iter().any(may_return))
+        {
             self.mark_faulty(slot, cx);
         } else {
             cx.probe("paxos/one-bad-copy");

@@ -6,7 +6,7 @@ use super::{Cluster, Envelope, led_by};
 use crate::harness::{A, B, C};
 use interregnum_core::consensus::{Consensus, LogSlot};
 use interregnum_core::kv::Kv;
-use interregnum_core::paxos::record::{EntryArea, entry_place};
+use interregnum_core::paxos::record::{EntryArea, entry_place, mirrored_places};
 use interregnum_core::paxos::{Body, Settings};
 use interregnum_core::{NodeId, SlotContent};
 
@@ -139,4 +139,16 @@ fn a_candidate_does_not_wait_forever_for_the_snapshot_of_a_crashed_node() {
     cluster.settle();
     assert!(serves_requests(&mut cluster));
     cluster.assert_agreement();
+}
+
+/// A damaged copy never returns, so the node may forget its entry. An unreadable one may return in the node's next life.
+#[test]
+fn a_read_error_on_the_only_copy_of_an_entry_makes_its_slot_faulty() {
+    for (content, is_faulty) in [(SlotContent::Damaged, false), (SlotContent::Unreadable, true)] {
+        let mut cluster = led_by(A, &Settings { mirror: true, ..Settings::default() });
+        let [first, _] = mirrored_places(LogSlot(1), EntryArea::Zero);
+        cluster[C].durable.set(first, content);
+        cluster.restart(C);
+        assert_eq!(cluster.probe_count("paxos/faulty-slot") > 0, is_faulty);
+    }
 }

@@ -43,6 +43,8 @@ pub(crate) struct UncountedAcceptances<A: App> {
     /// The places that each node could not read when it started and has not written since. The node treats their
     /// records as lost, whether or not the records still exist or are still being written.
     unreadable: BTreeSet<(NodeId, DiskPlace)>,
+    /// Those of these places that gave old content instead of an error, so that the node cannot report their loss.
+    stale: BTreeSet<(NodeId, DiskPlace)>,
     /// The ballot of the latest acceptance that each node wrote to a place in this life, until it is durable.
     being_written: BTreeMap<(NodeId, DiskPlace), Ballot>,
 }
@@ -63,6 +65,7 @@ impl<A: App> UncountedAcceptances<A> {
         Self {
             acceptances: Vec::new(),
             unreadable: BTreeSet::new(),
+            stale: BTreeSet::new(),
             being_written: BTreeMap::new(),
         }
     }
@@ -97,30 +100,36 @@ impl<A: App> UncountedAcceptances<A> {
 
     /// Drops the acceptances that `node` cannot find when it starts.
     ///
-    /// It also drops those that the node could not read in its previous life, if the node promised a higher ballot
-    /// without reporting them. The node can no longer be said to have accepted them.
+    /// It also drops those that a stale read hid in its previous life, if the node promised a higher ballot without
+    /// reporting them. The node can no longer be said to have accepted them. After a read error it must report the slot
+    /// as lost, so that acceptance stays.
     fn on_restarted(&mut self, node: NodeId, acceptors: &AcceptorJudge) {
-        let unreadable = &self.unreadable;
+        let stale = &self.stale;
         let is_unreported = |acceptance: &Acceptance<A>| {
-            unreadable.contains(&(node, acceptance.at))
+            stale.contains(&(node, acceptance.at))
                 && acceptors.has_promised_above(node, acceptance.ballot)
         };
         self.acceptances.retain(|acceptance| {
             acceptance.node != node || !(acceptance.is_damaged || is_unreported(acceptance))
         });
         self.unreadable.retain(|(owner, _)| *owner != node);
+        self.stale.retain(|(owner, _)| *owner != node);
         self.being_written.retain(|(owner, _), _| *owner != node);
     }
 
     /// Records that a temporary error keeps `node` from reading a place when it starts.
-    fn on_read_failed(&mut self, node: NodeId, at: DiskPlace) {
+    fn on_read_failed(&mut self, node: NodeId, at: DiskPlace, is_stale: bool) {
         self.unreadable.insert((node, at));
+        if is_stale {
+            self.stale.insert((node, at));
+        }
     }
 
     /// Records a write by `node`. It overwrites any acceptance that the node could not read at that place, which never
     /// counts.
     fn on_written(&mut self, node: NodeId, at: DiskPlace) {
         if self.unreadable.remove(&(node, at)) {
+            self.stale.remove(&(node, at));
             self.acceptances.retain(|acceptance| (acceptance.node, acceptance.at) != (node, at));
         }
     }
@@ -194,8 +203,8 @@ impl<A: App> UncountedAcceptances<A> {
                 self.on_written(process.node, at);
                 true
             }
-            Event::Misread { process, at, .. } => {
-                self.on_read_failed(process.node, at);
+            Event::Misread { process, at, stale } => {
+                self.on_read_failed(process.node, at, stale);
                 false
             }
             Event::Booted { process, .. } => {
