@@ -206,8 +206,9 @@ impl<A: App, R: Rules> Paxos<A, R> {
     /// `copies` were written under one sync. If one of them is readable, it replaces the others. If one was never
     /// written, the sync never completed, so the entry was not acknowledged.
     ///
-    /// Even then, a read error makes the slot faulty, because the error may pass. This life would promise without the entry,
-    /// and the next one would report it. A leader could then find it on a majority, and wrongly take it for chosen.
+    /// But a read error may pass. It makes the slot faulty, unless the other copy has the slot's best entry. Otherwise this
+    /// life could promise without a later entry that the next life reports. A leader could then find that entry on a
+    /// majority, and wrongly take it for chosen.
     fn mark_faulty_if_lost(
         &mut self,
         image: &DiskImage<Record<A>>,
@@ -225,9 +226,12 @@ impl<A: App, R: Rules> Paxos<A, R> {
         }
         let may_return =
             |place: &DiskPlace| matches!(image.content(*place), SlotContent::Unreadable);
-        let has_readable_copy = copies.iter().any(|place| entry_at(image, slot, *place).is_some());
-        if copies.iter().all(is_unreadable) || (!has_readable_copy && copies.iter().any(may_return))
-        {
+        let best_ballot = self.log.get(slot).map(|slot_state| slot_state.ballot);
+        let is_best = |place: &DiskPlace| {
+            entry_at(image, slot, *place).is_some_and(|(ballot, _)| Some(ballot) == best_ballot)
+        };
+        let may_hide_later_entry = copies.iter().any(may_return) && !copies.iter().any(is_best);
+        if copies.iter().all(is_unreadable) || may_hide_later_entry {
             self.mark_faulty(slot, cx);
         } else {
             cx.probe("paxos/one-bad-copy");

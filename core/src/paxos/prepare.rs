@@ -196,6 +196,20 @@ impl<A: App, R: Rules> Paxos<A, R> {
         }
     }
 
+    /// Returns the nodes that have promised or refused this node's ballot, while its phase 1 lasts.
+    pub(super) fn nodes_that_answered_prepare(&self) -> NodeSet {
+        match &self.role {
+            Role::Follower => NodeSet::EMPTY,
+            Role::Candidate(candidate) => {
+                candidate.phase1.promises.voters.union(candidate.refusing_nodes)
+            }
+            Role::Leader(leader) => match &leader.phase1 {
+                Some(phase1) => phase1.promises.voters.union(leader.refusing_nodes),
+                None => NodeSet::EMPTY,
+            },
+        }
+    }
+
     /// Updates the number of consecutive rounds in which this proposer waits for missing data, although a majority
     /// promised. Returns the new number. This must be called once in each round.
     ///

@@ -199,11 +199,15 @@ impl<A: App, R: Rules> Paxos<A, R> {
         overdue_rounds: u32,
         cx: &mut Context<'_, Self>,
     ) -> bool {
-        let may_still_promise = |peer: &Peer| {
-            peer.silent_ticks <= MAX_SILENT_TICKS
-                && u64::from(overdue_rounds) < LAGS_OF_A_PROMISE * peer.lag.get()
+        let timeouts = &self.election.timeouts;
+        let overdue_ticks = u64::from(overdue_rounds) * timeouts.tick_of_round;
+        let answered = self.nodes_that_answered_prepare();
+        let may_still_promise = |(node, peer): (NodeId, &Peer)| {
+            !answered.contains(node)
+                && peer.silent_ticks <= MAX_SILENT_TICKS
+                && overdue_ticks < LAGS_OF_A_PROMISE * peer.lag.get()
         };
-        self.election.timeouts.peers.iter().any(|(_, peer)| may_still_promise(peer))
+        timeouts.peers.iter().any(may_still_promise)
             && config.adaptation == Adaptation::Full
             && Self::adapts(config, cx)
     }
