@@ -1,13 +1,13 @@
 //! The search of a campaign for a planted bug, and the rule by which it and the audit credit one.
 
-use crate::fixtures::{ChangedToy, Folder, failing, in_one_row, json_of};
+use crate::fixtures::{ChangedToy, Folder, failing, in_one_row};
 use crate::support;
 use crate::toy_system::Toy;
 use interregnum::{Exit, Program};
 use interregnum_sim::registry::{AnySystem, PreparedScenario, Registry};
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::trace::Recorder;
-use interregnum_sim::scenario::Scenario;
+use interregnum_sim::scenario::{Scenario, Seed};
 
 const BUG: &str = "toy/two-leaders";
 
@@ -61,19 +61,41 @@ fn a_larger_budget_finds_a_rare_bug_and_later_campaigns_remember_its_seed() {
     assert_eq!(runs(), 1);
 }
 
+/// The toy system itself cannot list its faults, so its runs would not be reduced.
+struct Reducible {
+    runs: Runs,
+    scenario: Scenario,
+}
+
+impl PreparedScenario for Reducible {
+    fn run(&self, seed: u64) -> Outcome {
+        self.runs.run(seed)
+    }
+
+    fn trace(&self, seed: u64, sink: &mut dyn Recorder) -> Outcome {
+        self.runs.trace(seed, sink)
+    }
+
+    fn explicit(&self, seed: u64) -> Option<Scenario> {
+        Some(Scenario { seed: Some(Seed(seed)), chaos: None, ..self.scenario.clone() })
+    }
+}
+
+fn reducible(scenario: &Scenario, runs: Runs) -> Runs {
+    Box::new(Reducible { runs, scenario: scenario.clone() })
+}
+
 /// Makes the planted bug a true one, which only the runs of the unreduced scenario miss.
 fn with_true_bug(scenario: &Scenario, runs: Runs) -> Runs {
-    let text = Toy.mutants().iter().find(|bug| bug.id == BUG).unwrap().scenario.unwrap();
-    let is_reduced = scenario.why != json_of(text)["why"].as_str().unwrap_or_default();
-    if !is_reduced {
-        return runs;
+    if !scenario.why.contains("Reduced from") {
+        return reducible(scenario, runs);
     }
     Toy.prepare(&Scenario { mutant: Some(BUG.to_owned()), ..scenario.clone() }).unwrap()
 }
 
 #[test]
 fn a_bug_is_credited_only_if_the_reduced_run_passes_without_it() {
-    let (sound, folder) = toy_with(|_, runs| runs);
+    let (sound, folder) = toy_with(reducible);
     assert_eq!(support::run(&sound, &["audit"]).0, Exit::Passed);
     assert_eq!(fuzz(&sound, &folder, &["--seeds", "2"]).0, Exit::Passed);
 

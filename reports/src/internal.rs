@@ -6,6 +6,5 @@ pub use crate::formats::terminal::failure::{detailed_explanation, hint_at_detail
 #[cfg(feature = "command")]
 pub use crate::formats::terminal::run::whole_story;
 pub use crate::results::distribution::Distributions;
-
-/// The file in the folder of a finding that has its changed source file, with the seed of the finding.
-pub const RETRY_FILE: &str = "retry.json";
+#[cfg(feature = "command")]
+pub use crate::tables::overview::RETRY_FILE;

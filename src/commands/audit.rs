@@ -244,7 +244,13 @@ impl AuditSession<'_> {
             return Ok(());
         }
         let effort = self.args.reduction.effort;
-        match find_cause(system, &bug.planted.scenario, failed, effort, &self.progress)? {
+        match find_cause(
+            system,
+            &bug.planted.scenario,
+            failed,
+            (effort, &self.progress),
+            &self.progress,
+        )? {
             None => trial.catch = CatchResult::Inconclusive,
             Some(Cause::PlantedBug) => {}
             Some(Cause::TrueBug(_)) => {

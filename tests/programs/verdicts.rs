@@ -44,7 +44,9 @@ fn a_finding_has_a_plain_name_and_one_with_an_old_name_is_retried() {
     folder.write(&file, text.replace(&format!("always-GET-keys-{hash}"), &old_id));
     fs::rename(path.join(&finding), path.join("f/findings").join(old_id)).unwrap();
     folder.run_with(1, calm(), 0);
-    folder.run(fuzz, 1);
+    // If the campaign had the changed source file, it would retry that one.
+    fs::rename(path.join("s.json"), path.join("calm.json")).unwrap();
+    folder.run(&fuzz.replace("fuzz s.json", "fuzz calm.json"), 1);
     assert_eq!(folder.only_entry("f/findings"), finding);
 }
 

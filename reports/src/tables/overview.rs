@@ -4,7 +4,6 @@ use super::scenario::{count_runs, doubts_about_servers, sort_by_number};
 use super::{Section, Text, Tone, counted, listed};
 use crate::formatting::{abridged, finding_text, format_count, format_number, format_time};
 use crate::fuzz::{CampaignResults, Course, FoundBug};
-use crate::internal::RETRY_FILE;
 use crate::json::CommandResults;
 use crate::results::summary::combine_properties;
 use crate::tables::reasons;
@@ -15,6 +14,9 @@ use interregnum_sim::run::verdict::Verdict;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+
+/// The file in the folder of a finding that has its changed source file, with the seed of the finding.
+pub const RETRY_FILE: &str = "retry.json";
 
 /// The most characters of a reason in a table.
 const MAX_REASON_CHARS: usize = 300;

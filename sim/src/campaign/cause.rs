@@ -30,7 +30,7 @@ pub struct TrueFailure {
 }
 
 /// Reduces a failed run, and repeats the result without its planted bug. A run that cannot be reduced is repeated as it is.
-/// Returns `None` if `monitor` cancelled it.
+/// `reduction_limit` can end the reduction early. Returns `None` if `monitor` cancelled the repetition.
 ///
 /// # Errors
 /// Fails if the simulator panicked.
@@ -38,10 +38,10 @@ pub fn find_cause(
     system: &dyn AnySystem,
     planted: &Scenario,
     failed: &Outcome,
-    effort: Effort,
+    (effort, reduction_limit): (Effort, &dyn Monitor),
     monitor: &dyn Monitor,
 ) -> Result<Option<Cause>, SimulatorFailure> {
-    let mut reduction = Reduction::new(system, monitor);
+    let mut reduction = Reduction::new(system, reduction_limit);
     // The first steps of a reduction gain the most, and the result need not be easy to read.
     reduction.effort = effort.lowered();
     let reduced = (effort != Effort::NONE).then(|| reduction.shrink(planted, failed));

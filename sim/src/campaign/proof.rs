@@ -68,7 +68,16 @@ pub fn prove_detection(
 ) -> Result<Option<DetectionProof>, SimulatorFailure> {
     let effort = Effort::default();
     let has_budget = &|_| false;
-    let test = SelfTest { system, scenarios, first_seed, shard, effort, earlier: None, has_budget };
+    let test = SelfTest {
+        system,
+        scenarios,
+        first_seed,
+        shard,
+        effort,
+        reduction_limit: monitor,
+        earlier: None,
+        has_budget,
+    };
     Ok(test.run(pool, monitor)?.map(|result| result.proof))
 }
 

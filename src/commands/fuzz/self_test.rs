@@ -2,7 +2,7 @@
 
 use super::CampaignPlan;
 use super::journal::{EarlierCatch, Schedule};
-use super::status::CampaignStatus;
+use super::status::{CampaignStatus, TimeLimit};
 use interregnum_sim::campaign::SimulatorFailure;
 use interregnum_sim::campaign::proof::CaughtBug;
 use interregnum_sim::internal::{SelfTest, SelfTestResult};
@@ -10,8 +10,10 @@ use interregnum_sim::registry::AnySystem;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-/// The self-tests of all systems may take one part in this many of the campaign's time.
-const TIME_SHARE: u32 = 3;
+/// The searches of all systems may take one part in this many of the campaign's time.
+const SEARCH_SHARE: u64 = 3;
+/// The same for the searches together with the reductions that follow them.
+const WHOLE_SHARE: u64 = 2;
 
 /// Searches for a planted bug of one system. Returns `None` after an interrupt, or at the end of the campaign's time.
 pub(super) fn run_self_test(
@@ -24,15 +26,15 @@ pub(super) fn run_self_test(
     let systems = BTreeSet::from_iter(scenarios.iter().map(|loaded| &loaded.scenario.system));
     let own_count = scenarios.iter().filter(|loaded| loaded.scenario.system == system.id()).count();
     let started = Instant::now();
-    let has_budget = |runs| match (args.seeds, args.time) {
-        (Some(seeds), _) => {
+    let end_of_share = |share: u64| {
+        let nanos = args.time?.0.as_nanos() / share / systems.len() as u64;
+        started.checked_add(Duration::from_nanos(nanos))
+    };
+    let has_budget = |runs| match args.seeds {
+        Some(seeds) => {
             runs < seeds.count.div_ceil(shard.of.into()).saturating_mul(own_count as u64)
         }
-        (None, Some(time)) => {
-            let share = time.0.as_nanos() / u64::from(TIME_SHARE) / systems.len() as u64;
-            started.elapsed() < Duration::from_nanos(share)
-        }
-        (None, None) => false,
+        None => end_of_share(SEARCH_SHARE).is_some_and(|end| Instant::now() < end),
     };
     let test = SelfTest {
         system,
@@ -40,6 +42,7 @@ pub(super) fn run_self_test(
         first_seed,
         shard,
         effort: args.reduction.effort,
+        reduction_limit: &TimeLimit { end: end_of_share(WHOLE_SHARE) },
         earlier: schedule.earlier_catches.get(system.id()).and_then(|it| renumbered(plan, it)),
         has_budget: &has_budget,
     };

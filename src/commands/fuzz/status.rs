@@ -125,7 +125,7 @@ impl CampaignStatus {
 /// Cancels runs at a certain time or after a signal.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct TimeLimit {
-    end: Option<Instant>,
+    pub(super) end: Option<Instant>,
 }
 
 impl Monitor for TimeLimit {

@@ -30,6 +30,8 @@ pub struct SelfTest<'t> {
     pub shard: Shard,
     /// The effort of the campaign's reductions.
     pub effort: Effort,
+    /// Ends the reduction of a caught bug early, so that a short campaign has time left for its own runs.
+    pub reduction_limit: &'t dyn Monitor,
     /// The run that an earlier campaign caught a bug with. It is tried first.
     pub earlier: Option<CaughtBug>,
     /// Takes the number of runs so far, and returns true if the campaign's budget allows more than the first 300.
@@ -101,7 +103,7 @@ impl SelfTest<'_> {
         pool: &ThreadPool,
         monitor: &dyn Monitor,
     ) -> Result<Option<SelfTestResult>, SimulatorFailure> {
-        let Self { system, scenarios, effort, .. } = *self;
+        let Self { system, scenarios, effort, reduction_limit, .. } = *self;
         let order = self.order();
         let bugs = order.bugs.len();
         let mut proof =
@@ -125,7 +127,7 @@ impl SelfTest<'_> {
             return Ok(None);
         }
         if let Some(Failure { caught, planted, outcome }) = failure {
-            match find_cause(system, &planted, &outcome, effort, monitor)? {
+            match find_cause(system, &planted, &outcome, (effort, reduction_limit), monitor)? {
                 None => return Ok(None),
                 Some(Cause::PlantedBug) => proof.found = Some(caught),
                 Some(Cause::TrueBug(failure)) => true_failure = Some((caught.scenario, failure)),
