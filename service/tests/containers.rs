@@ -39,7 +39,8 @@ fn a_stop_in_a_container_ends_with_the_last_process_of_the_program() {
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "20s"]);
     cluster.serve_all(&["--no-cgroups"]);
     // The child needs a second of the grace period after the first process has ended.
-    let script = "(trap 'sleep 1; echo tidied; exit' TERM; sleep 1000 & echo started; wait) & wait";
+    // A new shell prints the line: a copy of the first one could still have its handler, and swallow the signal.
+    let script = "(trap 'sleep 1; echo tidied; exit' TERM; sh -c 'echo started; exec sleep 1000' & wait) & wait";
     let lead = [REGENT, "lead", ROLE, "--grace", "10s", "--", "sh", "-c", script];
     let mut container =
         cluster.spawn_program(0, &[&CONTAINER[..], &lead].concat(), "container.log");
