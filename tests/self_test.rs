@@ -102,7 +102,7 @@ fn a_bug_is_credited_only_if_the_reduced_run_passes_without_it() {
     let (faulty, folder) = toy_with(with_true_bug);
     let (exit, text, error) = support::run(&faulty, &["audit"]);
     assert_eq!(exit, Exit::Failed, "{text}");
-    assert!(text.contains("not the cause of the failure"), "{text}");
+    assert!(text.contains("✘ not the cause"), "{text}");
     assert!(in_one_row(&error).contains("also fails without this planted bug"), "{error}");
     let (exit, text) = fuzz(&faulty, &folder, &["--seeds", "2"]);
     assert!(exit == Exit::Inconclusive && text.contains("needs no planted bug"), "{text}");
