@@ -68,7 +68,7 @@ fn every_finding_is_listed_with_its_scenario_and_seed() {
     assert!(text.contains(&note) && text.contains("each with its scenario and seed"), "{text}");
 }
 
-/// Writes a scenario that allows a failover this many milliseconds. It takes about 3,000.
+/// Writes a scenario that allows a failover this many milliseconds. It takes about 4,000.
 fn with_limit(folder: &Folder, limit: u32) {
     let mut scenario = json_of(include_str!("../examples/scenarios/scenarios/failover.json"));
     scenario["duration"] = "12s".into();
