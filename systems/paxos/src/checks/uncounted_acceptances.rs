@@ -126,11 +126,13 @@ impl<A: App> UncountedAcceptances<A> {
     }
 
     /// Records a write by `node`. It overwrites any acceptance that the node could not read at that place, which never
-    /// counts.
-    fn on_written(&mut self, node: NodeId, at: DiskPlace) {
+    /// counts. But a write of an acceptance in the same `ballot` only restores a copy, and the original stays if it fails.
+    fn on_written(&mut self, node: NodeId, at: DiskPlace, ballot: Option<Ballot>) {
         if self.unreadable.remove(&(node, at)) {
             self.stale.remove(&(node, at));
-            self.acceptances.retain(|acceptance| (acceptance.node, acceptance.at) != (node, at));
+            self.acceptances.retain(|acceptance| {
+                (acceptance.node, acceptance.at) != (node, at) || Some(acceptance.ballot) == ballot
+            });
         }
     }
 
@@ -197,10 +199,12 @@ impl<A: App> UncountedAcceptances<A> {
                 false
             }
             Event::Written { process, at, record } => {
+                let mut written_ballot = None;
                 if let Some(Record::Accepted { ballot, .. }) = L::record(record) {
                     self.being_written.insert((process.node, at), *ballot);
+                    written_ballot = Some(*ballot);
                 }
-                self.on_written(process.node, at);
+                self.on_written(process.node, at, written_ballot);
                 true
             }
             Event::Misread { process, at, stale } => {
