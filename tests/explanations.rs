@@ -40,6 +40,8 @@ fn terminal_replay_and_page_explain_the_same_reduced_run() {
 
     let file = reduced["replay"].as_str().unwrap().rsplit(' ').next().unwrap();
     let again = output(&["replay", file, "--steps"], Exit::Passed);
+    // A listed fault was not reduced, so nothing says that it is needed.
+    let steps = steps.replace("  ← needed", "");
     assert_eq!(again.split_once("\n\n").unwrap().1, steps.split_once("\n\n").unwrap().1);
 }
 

@@ -38,7 +38,7 @@ fn campaign_files(folder: &Path) -> BTreeMap<String, String> {
                 *second = Value::Null;
             }
             *text = document.to_string();
-        } else if let Some((start, rest)) = text.split_once("The last new thing") {
+        } else if let Some((start, rest)) = text.split_once("The last discovery") {
             *text = start.to_owned() + &rest[rest.find("Properties").unwrap()..];
         }
     }

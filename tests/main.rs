@@ -32,5 +32,6 @@ mod support;
 #[path = "toy/toy_system.rs"]
 mod toy_system;
 mod transcripts;
+mod true_stories;
 mod usage;
 mod verdicts;

@@ -120,7 +120,7 @@ fn a_campaign_without_findings_is_short_and_names_an_inconclusive_run() {
     folder.write("cut.json", &scenario);
     let fuzz = |option| folder.run(&format!("fuzz whole.json cut.json --seeds 3 {option}")).1;
     let text = fuzz("--resume");
-    assert!(text.lines().count() <= 25 && text.contains("The last new thing came"), "{text}");
+    assert!(text.lines().count() <= 25 && text.contains("The last discovery was"), "{text}");
     assert!(text.contains("3 inconclusive runs, such as seed 0x"), "{text}");
     assert!(text.lines().last().unwrap().contains("  0 findings in 6 runs"), "{text}");
     assert!(!text.contains("Most often by") && fuzz("--verbose").contains("Most often by"));

@@ -33,7 +33,7 @@ fn a_pass_tells_its_story_on_one_screen() {
     let text = output(&["run", FAILOVER]);
     let moments = ["n0 loses power", "the session of n0 expires", "leads role 0 in e2, after 2.9"];
     assert_in_order(&text, &moments);
-    assert_in_order(&text, &["━ n0 ━", "━ n1 ━", "n0 restarts", "Not exercised: SI4", "✔ passed"]);
+    assert_in_order(&text, &["━ n0 ━", "━ n1 ━", "n0 restarts", "✔ passed", "(10 not exercised)"]);
     assert!(row_count(&text) <= 26, "{text}");
     assert_eq!(output(&["replay", FAILOVER, "--steps"]), text);
 }
@@ -59,7 +59,7 @@ fn a_sound_twin_has_a_story_and_keeps_its_exit_code() {
 #[test]
 fn a_shortened_story_keeps_the_longest_time_without_a_leader() {
     let text = output(&["run", "scenarios/leadership/no-quorum.json"]);
-    assert_in_order(&text, &["after 17.6s without a leader", "This story leaves out"]);
+    assert_in_order(&text, &["after 17.6s without a leader", "In all 75.2s: 1 fault"]);
 }
 
 #[test]
@@ -181,5 +181,126 @@ fn the_progress_of_a_campaign_moves_in_a_terminal() {
 #[test]
 fn the_story_of_a_failure_names_the_write_that_a_power_failure_took() {
     let story = output(&["replay", "paxos-lease/host-acks-before-sync", "--steps"]);
-    assert!(in_one_row(&story).contains("loses power: loses the unsynced Start("), "{story}");
+    assert!(in_one_row(&story).contains("loses power: loses the unsynced write Start("), "{story}");
+}
+
+fn story_of(scenario: &serde_json::Value) -> String {
+    output(&["run", &Folder::with("s.json", scenario).arg("s.json")])
+}
+
+fn row<'t>(text: &'t str, name: &str) -> &'t str {
+    let start = format!("  {name} ");
+    text.lines().find_map(|line| line.strip_prefix(&start)).unwrap().trim()
+}
+
+#[test]
+fn repeated_pauses_are_folded_and_leave_room_for_the_cause_of_a_failover() {
+    let text = story_of(&json!({
+        "version": 1, "system": "leadership", "cluster": { "nodes": 3 }, "duration": "40s",
+        "workload": { "roles": 1, "leaves": "0%" },
+        "faults": [
+            { "at": "5s", "for": "1s", "every": "5s", "pause": { "target": "holder" } },
+            { "at": "27s", "power_loss": { "target": "holder" } },
+        ],
+    }));
+    let pauses = "is paused, for 1s (5 more like it from 10s to 35s)";
+    let totals = "In all 40.4s: 7 faults with an effect, 1 new leader, 7 outages of 10.6s.";
+    assert_in_order(&text, &[pauses, "27.00s  n1 loses power", "leads role 0 in e2", totals]);
+    assert_eq!(text.matches("is paused").count(), 1, "{text}");
+}
+
+#[test]
+#[ignore = "needs several seconds"]
+fn each_listed_fault_is_told_and_a_long_run_ends_with_totals() {
+    let text = output(&["run", "scenarios/leadership/rolling-restart.json"]);
+    assert_in_order(&text, &["n0 loses", "n1 loses", "n2 loses", "n3 loses", "n4 loses", "In all"]);
+}
+
+#[test]
+fn a_node_that_halts_while_it_starts_is_down() {
+    let text = story_of(&json!({
+        "version": 1, "system": "paxos-lease", "cluster": { "nodes": 3 }, "duration": "8s",
+        "faults": [
+            { "at": "2s", "for": "4s", "dead_disk": { "target": { "node": 2 } } },
+            { "at": "2s", "for": "100ms", "crash": { "target": { "node": 2 } } },
+        ],
+    }));
+    assert_in_order(&text, &["n2 crashes, for 100ms", "n2 halts, for 3.9s"]);
+    assert_eq!(row(&text, "n2").matches('░').count(), 35, "{text}");
+}
+
+#[test]
+fn the_time_line_shows_the_sides_of_a_partition_and_no_more_outage_than_there_was() {
+    let file = "scenarios/leadership/three-sites.json";
+    let text = output(&["run", file]);
+    let signs = ["n0", "n1", "n2"].map(|node| row(&text, node).chars().nth(15).unwrap());
+    assert_eq!(signs, ['┄', '×', '┄'], "{text}");
+    assert_in_order(
+        &text,
+        &["between n1 and all other nodes, for 10s", "`partition` from 5s ends"],
+    );
+
+    let results = json_of(&output(&["run", file, "--format", "json"]));
+    let outcome = &results["scenarios"][0]["example"]["outcome"];
+    let outages = outcome["latency"]["outages"].as_array().unwrap().iter();
+    let outage_ns: u64 = outages.map(|outage| outage["lasted_ns"].as_u64().unwrap()).sum();
+    let service = row(&text, "service");
+    let column_ns = outcome["virtual_ns"].as_u64().unwrap() / service.chars().count() as u64;
+    let columns_ns = |sign: char| service.matches(sign).count() as u64 * column_ns;
+    assert!((columns_ns('·')..columns_ns('·') + columns_ns(':')).contains(&outage_ns), "{text}");
+}
+
+#[test]
+fn the_labels_of_an_axis_have_one_unit() {
+    let text = story_of(&json!({
+        "version": 1, "system": "register", "duration": "200m", "workload": { "clients": 1, "pause": "60s" },
+    }));
+    assert_in_order(&text, &[" 1h ", " 2h ", " 3h"]);
+}
+
+#[test]
+fn the_first_command_of_the_readme_fits_40_rows_and_names_no_ids() {
+    let text = output(&["run", FAILOVER, ROLLBACK]);
+    // The path of the report takes one more row.
+    assert!(row_count(&text) < 40, "{text}");
+    assert!(
+        text.contains("Not exercised: `lagging nodes catch up") && !text.contains("V7"),
+        "{text}"
+    );
+}
+
+#[test]
+#[ignore = "needs several seconds"]
+fn a_story_leaves_out_routine_and_does_not_put_a_rank_on_its_former_node() {
+    let text = output(&["replay", "scenarios/election/leader-pauses-register.json", "--steps"]);
+    assert!((1..=4).contains(&text.matches("the resource refuses").count()), "{text}");
+    let text = output(&["run", "scenarios/recovery/shrinks-and-grows.json"]);
+    assert_in_order(&text, &["rank 3 moves to n3", "rank 3 was slow while it ran on n0"]);
+}
+
+#[test]
+fn evidence_marks_the_process_that_it_names() {
+    let text = output(&["replay", "leadership/takes-over-longer-session", "--steps"]);
+    assert!(text.contains("✘  0.133s  n0/client-2 gets Elected(role 0"), "{text}");
+}
+
+#[test]
+fn a_reduced_run_marks_its_faults_and_says_which_scenario_the_other_seeds_have() {
+    let (_, text, _) = interregnum(&["run", "docs/examples/random-failure.json"]);
+    assert_in_order(&in_one_row(&text), &["With that scenario, ", "n2 crashes, for 2ms ← needed"]);
+}
+
+#[test]
+fn a_failure_of_a_lease_shows_both_holders_and_their_clocks() {
+    let slow_clock =
+        json!({ "at": "0s", "clock_rate": { "target": { "node": 1 }, "ppm": -500_000 } });
+    let cut = json!({ "at": "1s", "partition": { "isolate": { "node": 1 } } });
+    let scenario = json!({
+        "version": 1, "system": "paxos-lease", "cluster": { "nodes": 3 }, "duration": "10s",
+        "workload": { "releases": "0%" }, "faults": [slow_clock, cut],
+    });
+    let (_, text, _) = interregnum(&["run", &Folder::with("s.json", scenario).arg("s.json")]);
+    assert_in_order(&text, &["clock rate on n1", "n1 gets the lease", "clock of n1 runs 50% slow"]);
+    let text = output(&["replay", "paxos-lease/held-from-accept", "--steps"]);
+    assert!(text.contains("n0 gets Accepted") && text.contains("n1 gets Accepted"), "{text}");
 }

@@ -40,7 +40,9 @@ pub enum Activity {
     Prints(String),
     /// It has made a record of its log.
     Logs(LogLevel, String),
-    /// Anything else that belongs into its log. The words continue its name, as in "exits with status 1".
+    /// The program has ended by itself, and the run goes on. The words continue its name, as in "exits with status 1".
+    Exits(String),
+    /// Anything else that belongs into its log. The words continue its name, as in "gets SIGTERM".
     Undergoes(String),
 }
 

@@ -4,10 +4,14 @@ pub use crate::campaign::cause::{Cause, TrueFailure, find_cause};
 pub use crate::campaign::file_names::plain_name;
 pub use crate::campaign::proof::self_test::{SelfTest, SelfTestResult};
 pub use crate::campaign::recording::failure_trace::trace_servers;
+pub use crate::campaign::recording::followed_value::{ValueInFile, ValueOnNode};
+pub use crate::campaign::recording::hung_calls::HungCall;
 pub use crate::campaign::recording::program_evidence::EvidenceRequest;
+pub use crate::campaign::recording::run_log::Severity;
 pub use crate::cluster::property_time::{ClockReading, PropertyTime};
 pub use crate::cluster::real_programs::NodeAtCalm;
 pub use crate::run::chronicle::{Chronicle, Chronicler, Entry};
+pub use crate::run::timeline::LinkEnds;
 pub use crate::system::choice_setting::ChoiceSetting;
 pub use crate::system::profile::{
     ExplanationLimits, PROGRAMS_SYSTEM, PlanOdds, Profile, ReductionRules,

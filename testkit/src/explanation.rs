@@ -57,6 +57,14 @@ pub(crate) fn explain(
     let mut summary = ScenarioSummary::new(case.clone(), scenario, Seeds::one(failed.seed));
     summary.add_run(&RunRecord { case, outcome: failed, judgement, replay });
     let notes = Notes(format!("test `{test}`"));
+    if system.profile().saves_evidence && effort != Effort::NONE {
+        // The reduction of real programs may take minutes.
+        let mut first_look = Investigation::new(system, scenario, &notes);
+        first_look.effort = Effort::NONE;
+        let original = with_silent_panics(|| first_look.explain_original(&mut summary.kept[0]));
+        let text = terminal::explanation(TerminalStyle::PLAIN, original.run, &original.explanation);
+        notes.show_progress(&format!("the run before its reduction:\n{text}"));
+    }
     let mut investigation = Investigation::new(system, scenario, &notes);
     investigation.reduces = true;
     investigation.records = true;

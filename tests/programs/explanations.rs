@@ -169,3 +169,108 @@ fn a_mounted_module_of_python_keeps_the_time_that_its_bytecode_names() {
     }
     assert_has(&folder.run_with(1, calm(), 1), "times 1094795585 946684800");
 }
+
+#[test]
+fn the_headline_quotes_the_line_that_reports_the_error() {
+    for error in ["panic: wal is torn", "ERROR: wal is torn"] {
+        let script = format!("echo '{error}'; echo 'Errors so far: 0'; echo bye; exit 1");
+        let printed =
+            Folder::with_commands(json!([server("db", &script)]), &[]).run_with(1, calm(), 1);
+        assert_has(&printed, &format!("it has printed `{error}`"));
+    }
+}
+
+#[test]
+fn a_known_failure_sees_the_lines_of_a_program_unchanged() {
+    let db = server("db", "echo peer n0 lost its lease; exit 1");
+    let folder = Folder::with_commands(json!([db]), &[]);
+    folder.edit("p.json", |file| file["known_failures"] = json!(["db-0 lost its lease"]));
+    assert_has(&folder.run_with(1, calm(), 1), "has matched no failure");
+    folder.edit("p.json", |file| file["known_failures"] = json!(["n0 lost its lease"]));
+    assert_has(&folder.run_with(1, calm(), 3), "this failure is known: db-0 exits");
+}
+
+#[test]
+fn a_node_that_the_calm_phase_does_not_heal_stays_down() {
+    let servers = json!([with(server("db", ""), json!({ "count": 3, "needs": 2 }))]);
+    let folder = Folder::with_commands(servers, &[("eventually_done", "false")]);
+    let crash = json!({ "at": "100ms", "crash": { "target": "db-2" } });
+    let fields = json!({ "duration": "1s", "faults": [crash], "calm": { "healed": [0, 1, 3] } });
+    assert_has(&folder.run_with(4, fields, 1), "db-2 crashes, and stays down");
+    let verbose = folder.run("run s.json --programs p.json --reduction 0% --verbose", 1).stdout;
+    assert_has(&verbose, "crash on db-2, which stays down");
+}
+
+#[test]
+fn a_hang_begins_at_the_last_success_and_blames_no_later_loss() {
+    // After its first restart, the client fails each call.
+    let script = r#"[ -e started ] && [ ! -e told ] && echo 'error: no session' >&2
+        [ -e started ] && exec sh {here}/broken.sh; touch started; exec sh {here}/client.sh sync"#;
+    let folder = Folder::with_client(&["sh", "-c", script]);
+    let broken = include_str!("client.sh")
+        .replace(r#""type":"add_ok""#, r#""type":"error","code":13,"text":"no session""#)
+        .replace(
+            r#""type":"read_ok","value":['${elements%,}']"#,
+            r#""type":"error","code":13,"text":"no session""#,
+        );
+    folder.write("broken.sh", broken);
+    let db = server("db", "(sleep 4; echo late >snapshot) &");
+    folder.edit("p.json", |file| file["servers"] = json!([db]));
+    let crash = json!({ "at": "300ms", "for": "10ms", "crash": { "target": "client" } });
+    let files = json!({ "files": { "on": "db", "loses": [{ "path": "snapshot" }] } });
+    let power = json!({ "at": "5s", "for": "10ms", "power_loss": { "target": files } });
+    let fields = json!({
+        "duration": "6s", "faults": [crash, power], "settings": { "recovery": "1s" }, "workload": { "name": "set" },
+    });
+    let printed = in_one_row(&folder.run_with(2, fields, 1));
+    for part in
+        ["no client is served from here on", "client-0 crashes", "client-0 | error: no session"]
+    {
+        assert_has(&printed, part);
+    }
+    let reply =
+        regex_lite::Regex::new("client-0 gets the call .*?, and replies after .*?no session")
+            .unwrap();
+    assert!(reply.is_match(&printed), "{printed}");
+    assert!(!printed.contains("snapshot") && !printed.contains("waits since"), "{printed}");
+}
+
+#[test]
+#[ignore = "needs several seconds"]
+fn a_campaign_explains_a_failure_before_it_reduces_it() {
+    let db = with(server("db", "echo panic"), json!({ "never_prints": ["^panic"] }));
+    let folder = Folder::with_commands(json!([db]), &[]);
+    let printed = folder.run("fuzz --programs p.json --seeds 1 --reduction 0% --out f", 1);
+    assert_has(&printed.stderr, "db-0 | panic");
+}
+
+#[test]
+fn a_lost_element_is_followed_from_its_write_to_the_read_that_lacks_it() {
+    let folder = Folder::with_client(&["bash", "{here}/asking.sh"]);
+    let ask =
+        |line: &str| format!("exec 3<>/dev/tcp/db-0/7000; echo {line} >&3; read -r elements <&3");
+    let client = include_str!("client.sh")
+        .replace(
+            r#"printf '%s,' "${element%%[,\}]*}" >> elements"#,
+            &ask(r#""${element%%[,\}]*},""#),
+        )
+        .replace("read -r elements < elements", &ask(""));
+    folder.write("asking.sh", client);
+    folder.write("set.c", include_str!("hasty_set.c"));
+    let compiled = Command::new("cc").args(["set.c", "-o", "set"]).current_dir(&folder.0).status();
+    assert!(compiled.unwrap().success());
+    let db = json!({ "name": "db", "count": 2, "command": ["{here}/set"], "ready_when_prints": "ready" });
+    folder.edit("p.json", |file| file["servers"] = json!([db]));
+    let files = json!({ "files": { "on": "db-0", "loses": [{ "path": "elements" }] } });
+    let power = json!({ "at": "200ms", "for": "1us", "power_loss": { "target": files } });
+    let fields = json!({
+        "duration": "300ms", "faults": [power], "settings": { "recovery": "1s" }, "workload": { "name": "set" },
+    });
+    let story = folder.run_with(3, fields, 1);
+    let pattern = regex_lite::Regex::new(r"db-0 gets (\d+) from client-0").unwrap();
+    let element = &pattern.captures(&story).unwrap_or_else(|| panic!("{story}"))[1];
+    assert_has(&story, "and writes it to `elements`; no sync follows before the node stops");
+    assert_has(&story, &format!("has acknowledged {element}"));
+    assert_has(&story, &format!("lacks {element}"));
+    assert_has(&story, &format!("No read of db-1 has {element} as text."));
+}

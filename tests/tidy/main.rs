@@ -14,6 +14,7 @@ mod probes;
 mod protocol_names;
 mod public_items;
 mod scenarios;
+mod sentences;
 mod shared_build;
 mod source;
 mod system_calls;

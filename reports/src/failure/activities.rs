@@ -2,7 +2,7 @@
 
 use super::connections::link_of;
 use super::steps::TraceStep;
-use super::wording::{Narrator, client, is_sync};
+use super::wording::{Narrator, is_sync};
 use crate::formatting::{format_count, format_number, printable_text};
 use crate::story::values::{round_times, words_in};
 use interregnum_core::{Activity, FileActivity, HexDump, Link, LogLevel, ShortBytes, Span};
@@ -77,7 +77,8 @@ pub(super) fn shape_of(activity: &Activity) -> String {
         }
         Activity::Writes { bytes, offered, .. } if bytes.len() < *offered => "a part".to_owned(),
         Activity::Rests { .. } => "a rest".to_owned(),
-        Activity::Loses { error: text, .. } | Activity::Undergoes(text) => text.clone(),
+        Activity::Loses { error, .. } => error.clone(),
+        Activity::Exits(text) | Activity::Undergoes(text) => text.clone(),
         _ if let Some(line) = LogLine::of(activity) => line.pattern(),
         _ => format!("{:?} {}", std::mem::discriminant(activity), first_word()),
     }
@@ -189,9 +190,6 @@ impl<'t> Narrator<'_, 't> {
             let is_lost_sector = line.kind == Kind::Forgotten && self.lost_write(line).is_silent();
             if !line.is_silent() && !is_told && !is_lost_sector {
                 let own = match line.kind {
-                    Kind::Called => {
-                        format!("gets the call {} from {}", self.value(line.value()), client(line))
-                    }
                     Kind::DiskDone if number > 0 && line.value() == "()" => "syncs".to_owned(),
                     _ => self.describe_line(line),
                 };
@@ -245,7 +243,8 @@ impl<'t> Narrator<'_, 't> {
                 Activity::ChangesRole { .. } => ALWAYS_SHOWN,
                 _ if self.is_unusual(first) => ALWAYS_SHOWN,
                 Activity::Prints(_) if followed.contains(&line.line) => 4,
-                Activity::Undergoes(_) | Activity::Loses { .. } | Activity::Rests { .. } => 4,
+                Activity::Exits(_) | Activity::Undergoes(_) => 4,
+                Activity::Loses { .. } | Activity::Rests { .. } => 4,
                 _ if has_name || LogLine::of(first).is_some_and(LogLine::is_warning) => 3,
                 Activity::Prints(_) | Activity::Logs(..) => 1,
                 _ if is_formality(first) && *link == link_of(first) => 0,
@@ -281,7 +280,9 @@ impl<'t> Narrator<'_, 't> {
             }
             Activity::Logs(LogLevel::Warn, text) => format!("warns `{}`", self.excerpt(text)),
             Activity::Logs(_, text) => format!("logs `{}`", self.excerpt(text)),
-            Activity::Undergoes(words) | Activity::Rests { words, .. } => printable_text(words),
+            Activity::Exits(words) | Activity::Undergoes(words) | Activity::Rests { words, .. } => {
+                printable_text(words)
+            }
             Activity::ChangesRole { name, has_role: true } => format!("takes the role `{name}`"),
             Activity::ChangesRole { name, has_role: false } => {
                 format!("gives up the role `{name}`")
@@ -334,7 +335,7 @@ impl<'t> Narrator<'_, 't> {
     ) -> String {
         let (number, first) = run[0];
         let line = self.steps.all[index].lines[number];
-        let peer = self.nodes.of_node(link.peer);
+        let peer = self.nodes.nodes.of_node(link.peer);
         let name = name_of(link);
         let other_end =
             |word: &str| if is_named { String::new() } else { format!(" {word} {peer} on {name}") };

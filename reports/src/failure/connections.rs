@@ -3,7 +3,6 @@
 use super::steps::TraceStep;
 use interregnum_core::{Activity, Link, NodeId};
 use interregnum_sim::cluster::event::EventKind as Kind;
-use interregnum_sim::run::stored_text::node_number;
 use std::collections::BTreeMap;
 
 /// One end of a TCP connection. Steps are named by their indices.
@@ -74,7 +73,7 @@ impl<'t> Connections<'t> {
             if step.first().line < complete_from {
                 continue;
             }
-            let Some(node) = node_number(step.actor()).map(NodeId) else { continue };
+            let Some(node) = step.node else { continue };
             for activity in Vec::from_iter(step.activities()) {
                 if let Some(link) = link_of(activity).filter(|link| !link.is_udp) {
                     connections.add((index, step), node, link, activity);

@@ -44,6 +44,7 @@ impl PlacedEvidence {
         Narrator { steps, nodes, .. }: &Narrator<'_, '_>,
         trace: &FailureTrace,
     ) -> Self {
+        let nodes = nodes.nodes;
         let names: BTreeSet<_> = names_in(violation.sentence()).collect();
         let pieces = violation.evidence.iter().zip(steps.of_evidence(trace, violation));
         let states: BTreeSet<_> = if keeps_states {

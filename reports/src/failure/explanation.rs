@@ -4,38 +4,41 @@
 //! fields. Older results are explained from their recordings.
 
 use super::activities::whole_values;
-use super::brief::Brief;
-use super::brief_wording::BriefNarrator;
 use super::evidence::{PlacedEvidence, last_lines};
-use super::faults;
+use super::fault_list;
 use super::kept_run::KeptRun;
 use super::losses;
+use super::moments::value::followed_value;
+use super::moments::{FailureStory, MachineFacts, nodes_of};
 use super::selection::{Origin, select};
-use super::server_story::ServerStory;
 use super::standstill::Repetitions;
 use super::steps::Steps;
-use super::wording::Narrator;
+use super::wording::{Narrator, StepStyle};
 use crate::failure::limit::{SearchLimit, ServerRun};
 use crate::formatting::{format_count, format_number};
 use crate::story::debug_tree::outline;
 use crate::story::node_names::Names;
 pub use crate::story::node_names::NodeNames;
-use crate::story::values::{names_in, quoted_words_in, readable, sentence};
-use crate::story::{Moment, MomentKind, Story};
+use crate::story::values::{names_in, quoted_words_in, sentence};
+use crate::story::words::Words;
+use crate::story::{Moment, Story};
+use interregnum_core::NodeSet;
 use interregnum_sim::campaign::recording::{
     FailureTrace, LogLine, RunLog, record_failure_within, trace_failure, usual_log_patterns,
 };
-use interregnum_sim::campaign::shrink::{FailingSeeds, Reduction, ShrunkRun, faults_and_events};
+use interregnum_sim::campaign::shrink::{
+    FailingSeeds, Reduction, ShrinkError, ShrunkRun, faults_and_events,
+};
 use interregnum_sim::check::PlantedBug;
 use interregnum_sim::check::common::REPEATABLE;
 use interregnum_sim::internal::{Chronicle, Chronicler, trace_servers};
 use interregnum_sim::registry::{AnySystem, PreparedScenario};
 use interregnum_sim::run::monitor::Monitor;
 use interregnum_sim::run::outcome::{Observed, Outcome, TraceLine, Violation, as_hex};
-use interregnum_sim::run::stored_text::{STOPPED_AT_BUDGET, node_number};
+use interregnum_sim::run::stored_text::STOPPED_AT_BUDGET;
 use interregnum_sim::run::traced::PowerFailure;
 use interregnum_sim::scenario::Scenario;
-use interregnum_sim::system::Wording;
+use interregnum_sim::system::NodeKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -129,7 +132,8 @@ pub struct Step {
 /// What an explanation needs beside the trace of its run.
 #[derive(Default)]
 pub(super) struct Background<'b> {
-    pub(super) node_names: NodeNames,
+    pub(super) kinds: Vec<NodeKind>,
+    pub(super) is_reduced: bool,
     /// The patterns of the lines that programs print in runs that pass.
     pub(super) usual_lines: Option<BTreeSet<String>>,
     /// The names of a node's processes.
@@ -138,23 +142,6 @@ pub(super) struct Background<'b> {
     pub(super) is_of_lower_layer: bool,
     pub(super) chronicle: Option<Chronicle>,
     pub(super) servers: Option<ServerRun<'b>>,
-}
-
-impl Background<'_> {
-    /// Returns all moments of the run, including the storyteller's details.
-    fn detailed_story(&self, outcome: &Outcome) -> Story {
-        let Some(chronicle) = &self.chronicle else {
-            return Story { seed: outcome.seed, ..Story::default() };
-        };
-        let names = Names { nodes: &self.node_names, parts: self.parts };
-        let mut story = Story::unabridged(outcome, chronicle, &self.node_names);
-        for (at_ns, words) in &chronicle.details {
-            let words = names.in_clause(&readable(words));
-            story.moments.push(Moment::new(*at_ns, MomentKind::System, words));
-        }
-        story.moments.sort_by_key(|moment| moment.at_ns);
-        story
-    }
 }
 
 /// A smaller run with the same failure.
@@ -184,7 +171,7 @@ impl Explanation {
         limit: &SearchLimit<'_>,
     ) -> Self {
         let Some(shrunk) = shrunk else {
-            return Self::of_system((system, scenario), run, limit);
+            return Self::of_system((system, scenario), run, false, limit);
         };
         let command =
             run.reduction.as_ref().map(|file| run.shrunk_command(file)).unwrap_or_default();
@@ -194,7 +181,7 @@ impl Explanation {
             small.recording =
                 record_failure_within(system, &shrunk.scenario, &shrunk.outcome, monitors);
         }
-        let explanation = Self::of_system((system, &shrunk.scenario), &mut small, limit);
+        let explanation = Self::of_system((system, &shrunk.scenario), &mut small, true, limit);
         let mut reduction = Reduction::new(system, limit);
         reduction.effort = limit.effort;
         let reduced = ReducedRun {
@@ -210,6 +197,7 @@ impl Explanation {
     fn of_system(
         (system, scenario): (&dyn AnySystem, &Scenario),
         run: &mut KeptRun,
+        is_reduced: bool,
         limit: &SearchLimit<'_>,
     ) -> Self {
         let Ok(prepared) = system.prepare(scenario) else { return Self::of_recording(run) };
@@ -217,7 +205,8 @@ impl Explanation {
         let processes = Vec::from_iter(parts.map(|(number, name)| format!("p{number} is {name}")));
         let failed = run.outcome.violation.as_ref().map(|violation| &*violation.invariant);
         let background = Background {
-            node_names: NodeNames::of(&system.node_kinds()),
+            kinds: system.node_kinds(),
+            is_reduced,
             parts: system.parts(),
             is_of_lower_layer: system.lower_properties().iter().any(|it| Some(it.id) == failed),
             servers: limit.servers,
@@ -260,7 +249,10 @@ impl Explanation {
     ) -> Self {
         let chronicler = Chronicler::new(monitor);
         let trace = match background.servers {
-            Some(servers) => trace_servers(prepared, &run.outcome, servers.evidence, &chronicler),
+            Some(servers) => {
+                let value = run.outcome.violation.as_ref().and_then(followed_value);
+                trace_servers(prepared, &run.outcome, servers.evidence, value, &chronicler)
+            }
             None => trace_failure(prepared, &run.outcome, &chronicler),
         };
         if let Some(trace) = &trace {
@@ -294,8 +286,10 @@ impl Explanation {
         // The stored faults are only those near the failure.
         if (scenario.chaos.is_none() || trace.limits().tells_all_faults) && !trace.events.is_empty()
         {
-            explanation.faults =
-                faults::of_run(scenario, &run.outcome, &trace.faults, &background.node_names);
+            let names = Names { nodes: &explanation.node_names, parts: background.parts };
+            let all_nodes = NodeSet::first(scenario.cluster.nodes);
+            let words = Words { names, outcome: &run.outcome, all_nodes };
+            explanation.faults = fault_list::of_run(words, scenario, &trace.faults);
         }
         if run.recording.is_some() && trace.limits().keeps_log {
             explanation.log = Some(trace.log);
@@ -315,7 +309,8 @@ impl Explanation {
         trace: &'t FailureTrace,
         background: &Background<'_>,
     ) -> (Self, Vec<&'t TraceLine>) {
-        let nodes = &background.node_names;
+        let nodes = &NodeNames::of(&background.kinds);
+        let all_names = Names { nodes, parts: background.parts };
         let mut explanation =
             Self { seed: outcome.seed, node_names: nodes.clone(), ..Self::default() };
         let Some(violation) = &outcome.violation else { return (explanation, Vec::new()) };
@@ -329,12 +324,22 @@ impl Explanation {
         if trace.limits().follows_data && !is_stall {
             names = keys_of(what, violation);
         }
-        let narrator =
-            Narrator { steps: &steps, names, nodes, usual_lines: background.usual_lines.as_ref() };
+        let narrator = Narrator {
+            steps: &steps,
+            names,
+            nodes: all_names,
+            usual_lines: background.usual_lines.as_ref(),
+        };
         let stall = is_stall.then(|| Repetitions::of(&steps, outcome, violation.at_ns));
+        let (story, offers) = match &background.chronicle {
+            Some(chronicle) => Story::with_offers(outcome, chronicle, nodes),
+            None => (Story { seed: outcome.seed, ..Story::default() }, Vec::new()),
+        };
+        let hang = offers.iter().rfind(|offer| offer.begins_hang && is_stall);
+        let hang_ns = hang.map(|offer| offer.moment.at_ns);
         let waits = stall
             .as_ref()
-            .map(|stall| narrator.waits(&trace.waiting_tasks, stall.late_ns))
+            .map(|stall| narrator.waits(&trace.waiting_tasks, stall.late_ns, hang_ns))
             .unwrap_or_default();
         let mut evidence = PlacedEvidence::of(violation, !is_stall, &narrator, trace);
         let cycle = outcome.cycle_of_transactions();
@@ -342,10 +347,8 @@ impl Explanation {
             // Only the evidence says which reply belongs to which transaction of the cycle.
             evidence.show_all_texts();
         }
-        let is_involved = |step: &usize| {
-            let node = node_number(steps.all[*step].actor());
-            violation.nodes.is_empty() || node.is_some_and(|node| violation.nodes.contains(&node))
-        };
+        let is_involved =
+            |step: &usize| violation.nodes.is_empty() || steps.all[*step].is_on(&violation.nodes);
         // A cycle is noticed at some later commit, which has no part in it.
         let failing = steps
             .at(&trace.lines, violation.at_ns, None)
@@ -372,17 +375,18 @@ impl Explanation {
         let note = |step| evidence.note(step).or((Some(step) == failing).then(String::new));
         explanation.steps = tell(&narrator, (trace, &power_failures), &chosen, &note, is_stall);
         if trace.limits().tells_all_faults {
-            faults::insert_as_steps(&mut explanation.steps, &trace.faults, violation.at_ns, nodes);
+            let all_nodes = background.chronicle.as_ref().map(|it| it.nodes).unwrap_or_default();
+            let words = Words { names: all_names, outcome, all_nodes };
+            fault_list::insert_as_steps(words, &mut explanation.steps, &trace.faults);
         }
-        let all_names = Names { nodes, parts: background.parts };
         let description = all_names.with_processes(&nodes.describe_failure(violation));
         explanation.sentence = sentence(&description, &narrator.names);
         let faults =
             violation.faults.iter().map(|fault| sentence(&nodes.translate(fault), &narrator.names));
         explanation.faults =
-            last_lines(faults.collect(), faults::MAX_RANDOM_FAULTS, "earlier fault");
+            last_lines(faults.collect(), fault_list::MAX_RANDOM_FAULTS, "earlier fault");
         explanation.file_rules = losses::rules(&power_failures);
-        explanation.waits = waits.into_iter().map(|wait| wait.words).collect();
+        explanation.waits = waits.iter().map(|wait| wait.words.clone()).collect();
         explanation.leads = evidence.rest(&chosen, MAX_LEADS);
         let evidence_count = explanation.leads.len();
         for line in violation.last_lines() {
@@ -407,36 +411,48 @@ impl Explanation {
                 .push(format!("{process} before it panicked: {}", outline(&before.state)));
         }
         explanation.is_told_by_story = trace.limits().is_brief && !explanation.steps.is_empty();
-        if explanation.is_told_by_story {
-            let has_own_words =
-                trace.events.iter().any(|it| matches!(it.wording, Wording::Words(_)));
-            let folds = !background.is_of_lower_layer;
-            let narrator =
-                BriefNarrator { narrator: &narrator, names: all_names, folds, has_own_words };
-            let brief =
-                Brief { narrator, violation, origin: &origin, evidence: &evidence, note: &note };
-            let notes = &explanation.leads[evidence_count..];
-            explanation.story = Some(brief.tell(background.detailed_story(outcome), notes));
-        } else if background.servers.is_some() && background.chronicle.is_some() {
-            let story = ServerStory {
+        let tells_servers = background.servers.is_some() && background.chronicle.is_some();
+        if explanation.is_told_by_story || tells_servers {
+            let story = FailureStory {
                 narrator: &narrator,
                 trace,
                 outcome,
                 violation,
+                kinds: &background.kinds,
                 power_failures: &power_failures,
-                sentence: &explanation.sentence,
-                waits: &explanation.waits,
-                is_reduced: background.servers.is_some_and(|servers| servers.is_reduced),
+                is_reduced: background.is_reduced,
+                story,
+                offers,
+                hang_ns,
+                involved: nodes_of(violation),
+                times: Vec::new(),
             };
-            explanation.story = Some(story.tell(background.detailed_story(outcome)));
-            explanation.sentence += &story.last_words().unwrap_or_default();
-            explanation.is_told_by_story = true;
-        } else if let Some(chronicle) = &background.chronicle {
-            let mut story = Story::of(outcome, chronicle, nodes);
-            let failure =
-                Moment::new(violation.at_ns, MomentKind::Step, explanation.sentence.clone());
-            let place = story.moments.partition_point(|it| it.at_ns <= violation.at_ns);
-            story.moments.insert(place, Moment { evidence: Some(String::new()), ..failure });
+            if explanation.is_told_by_story {
+                let folds = !background.is_of_lower_layer;
+                let notes = &explanation.leads[evidence_count..];
+                let facts = MachineFacts {
+                    origin: &origin,
+                    evidence: &evidence,
+                    note: &note,
+                    folds,
+                    notes,
+                };
+                explanation.story = Some(story.tell_machines(&facts));
+            } else {
+                let last_words = story.last_words().unwrap_or_default();
+                explanation.story = Some(story.tell_servers(&explanation.sentence, &waits));
+                explanation.sentence += &last_words;
+                explanation.is_told_by_story = true;
+            }
+        } else if background.chronicle.is_some() {
+            let mut story = story.with_whole_run(offers);
+            let (at_ns, what) = (violation.at_ns, explanation.sentence.clone());
+            story.moments.push(Moment {
+                at_ns,
+                what,
+                evidence: Some(String::new()),
+                ..Moment::default()
+            });
             explanation.story = Some(story);
         }
         for edge in cycle.iter().rev() {
@@ -450,6 +466,18 @@ impl Explanation {
             steps.step_of_line.get(&line.line).is_some_and(|step| chosen.contains(step))
         };
         (explanation, trace.lines.iter().filter(is_chosen).collect())
+    }
+
+    /// Marks the faults that a reduction could not remove, or keeps the reason why it has failed.
+    pub(super) fn set_reduction(&mut self, result: Option<&Result<ShrunkRun, ShrinkError>>) {
+        self.not_reduced = result.and_then(|it| it.as_ref().err()).map(ShrinkError::to_string);
+        let Some(Ok(ShrunkRun { scenario, gave_up: false, .. })) = result else { return };
+        let numbers = (0..).zip(&scenario.faults).map(|(index, fault)| fault.dice.unwrap_or(index));
+        let mut needed = BTreeSet::from_iter(numbers);
+        needed.extend(scenario.members().changes.iter().filter_map(|change| change.dice));
+        for moment in self.story.iter_mut().flat_map(|story| &mut story.moments) {
+            moment.is_needed = moment.fault.is_some_and(|number| needed.contains(&number));
+        }
     }
 
     /// Returns the run that the steps belong to.
@@ -469,7 +497,10 @@ impl Explanation {
         });
         let share = (seeds.tried > 0).then(|| {
             let tried = format_count(seeds.tried.into(), "other seed");
-            format!("; {} of {tried} fail in the same way", format_number(seeds.failing.into()))
+            format!(
+                ". With that scenario, {} of {tried} fail in the same way",
+                format_number(seeds.failing.into())
+            )
         });
         Some(format!(
             "Reduced from {before} to {after} on {}{}.{}",
@@ -527,7 +558,12 @@ fn tell(
             |timer: &str| is_stall || fires(timer) || evidence.is_some() && timer != "()";
         let what = match losses::power_failure_in(step, power_failures) {
             Some(failure) => losses::describe(failure),
-            None => narrator.describe(index, &followed, &tells_timer),
+            None => {
+                let mut style: StepStyle<'_> = StepStyle::WHOLE;
+                style.followed = &followed;
+                style.tells_timer = &tells_timer;
+                narrator.describe(index, style)
+            }
         };
         let first_unshown = chosen.range(..index).next_back().map_or(0, |previous| previous + 1);
         let mut unshown = narrator.steps.all[first_unshown..index].iter();

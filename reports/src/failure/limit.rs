@@ -32,7 +32,6 @@ pub(crate) struct SearchLimit<'m> {
 /// The further results of the one run that explains a failure of servers.
 #[derive(Clone, Copy)]
 pub(crate) struct ServerRun<'m> {
-    pub(crate) is_reduced: bool,
     pub(crate) records: bool,
     pub(crate) evidence: Option<&'m EvidenceRequest>,
 }

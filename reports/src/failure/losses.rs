@@ -5,7 +5,6 @@ use crate::formatting::{format_count, printable, printable_text};
 use interregnum_sim::campaign::recording::{FailureTrace, LogKind};
 use interregnum_sim::cluster::event::{CrashCause, EventKind as Kind};
 use interregnum_sim::run::outcome::Violation;
-use interregnum_sim::run::stored_text::node_number;
 use interregnum_sim::run::traced::{Detail, Level, PowerFailure, Rule};
 use std::collections::BTreeSet;
 
@@ -72,8 +71,8 @@ pub(super) fn power_failure_in<'f>(
     if first.detail != Some(Detail::Stop(CrashCause::Power)) && first.kind != Kind::Forgotten {
         return None;
     }
-    let node = node_number(step.actor())?;
-    let at_that_time = failures.iter().filter(|it| it.at_ns == first.at_ns && it.node.0 == node);
+    let at_that_time =
+        failures.iter().filter(|it| it.at_ns == first.at_ns && Some(it.node) == step.node);
     at_that_time.max_by_key(|failure| failure.losses.len())
 }
 

@@ -2,22 +2,19 @@
 //!
 //! ```text
 //! reduction -> FailureTrace -> steps -> connections -> selection -> wording, activities, standstill, waits -> Explanation
-//!                                                    '-> brief_wording, brief, with the run's story ----'
-//!                                                    '-> server_story, with the printed lines -----------'
+//!                                                                '-> moments, with the story of the whole run ----'
 //! ```
 
 mod activities;
-mod brief;
-mod brief_wording;
 mod connections;
 mod evidence;
 pub mod explanation;
-mod faults;
+mod fault_list;
 pub(crate) mod kept_run;
 pub(crate) mod limit;
 mod losses;
+mod moments;
 mod selection;
-mod server_story;
 mod standstill;
 mod steps;
 mod waits;
@@ -168,10 +165,9 @@ impl<'i> Investigation<'i> {
             faults_and_events(&reduced.outcome) < faults_and_events(&run.outcome)
         };
         if !self.explains_original && matches!(&result, Some(Ok(reduced)) if is_smaller(reduced)) {
-            limit.servers = limit.servers.map(|servers| ServerRun { is_reduced: true, ..servers });
             return self.explain(run, result, &limit);
         }
-        explanation.not_reduced = reason_not_reduced(result.as_ref());
+        explanation.set_reduction(result.as_ref());
         InvestigatedFailure { run, explanation, reduced: result.and_then(Result::ok) }
     }
 
@@ -180,11 +176,9 @@ impl<'i> Investigation<'i> {
         let is_cheap = self.system.profile().affords_further_runs;
         limit.compares_runs = !self.tells_servers() && (self.effort != Effort::NONE || is_cheap);
         limit.effort = self.effort;
-        limit.servers = self.tells_servers().then_some(ServerRun {
-            is_reduced: false,
-            records: self.records,
-            evidence: self.evidence,
-        });
+        limit.servers = self
+            .tells_servers()
+            .then_some(ServerRun { records: self.records, evidence: self.evidence });
         limit
     }
 
@@ -220,9 +214,8 @@ impl<'i> Investigation<'i> {
     ) -> InvestigatedFailure<'r> {
         let &Self { system, scenario, monitor, .. } = self;
         let affords_further_runs = system.profile().affords_further_runs;
-        let not_reduced = reason_not_reduced(result.as_ref());
-        let reduced = result.and_then(Result::ok);
-        let explained = if self.explains_original { None } else { reduced.as_ref() };
+        let reduced = result.as_ref().and_then(|result| result.as_ref().ok());
+        let explained = reduced.filter(|_| !self.explains_original);
         let is_recorded_by_trace = self.tells_servers()
             && (run.recording.is_some()
                 || (explained.is_none() && run.outcome.observed != Observed::Held));
@@ -243,7 +236,7 @@ impl<'i> Investigation<'i> {
         }
         // The printed command replays the original, which may read other files than the reduced run.
         let inputs_of_original = self.saved_inputs();
-        let explanation = match self.real_run {
+        let mut explanation = match self.real_run {
             Some(real) => Explanation::of_prepared((real, scenario), run, monitor),
             None => {
                 let records = self.records || run.recording.is_some();
@@ -265,11 +258,8 @@ impl<'i> Investigation<'i> {
         {
             run.odds = failure_odds(&*prepared, &run.outcome, pool, limit).unwrap_or_default();
         }
-        InvestigatedFailure {
-            run,
-            explanation: Explanation { not_reduced, ..explanation },
-            reduced,
-        }
+        explanation.set_reduction(result.as_ref());
+        InvestigatedFailure { run, explanation, reduced: result.and_then(Result::ok) }
     }
 
     fn saved_inputs(&self) -> Option<RunInputs> {
@@ -280,10 +270,6 @@ impl<'i> Investigation<'i> {
 
 /// `None` if there was no search.
 type SearchResult = Option<Result<ShrunkRun, ShrinkError>>;
-
-fn reason_not_reduced(result: Option<&Result<ShrunkRun, ShrinkError>>) -> Option<String> {
-    Some(result?.as_ref().err()?.to_string())
-}
 
 impl InvestigatedFailure<'_> {
     /// Writes the logs and files of real programs into a folder. They belong to the run whose steps the explanation shows.

@@ -1,16 +1,16 @@
 //! Says where a run without progress stands: what each process waits for, and what it repeats.
 
 use super::steps::{Process, Steps, TraceStep};
-use super::wording::{MAX_TIMERS, Narrator, client};
+use super::wording::{MAX_TIMERS, Narrator, StepStyle, client};
 use crate::formatting::format_count;
 use crate::story::debug_tree::outline;
+use crate::story::node_names::node_in;
 use crate::story::values::round_times;
+use crate::story::words::calm_began_ns;
 use interregnum_core::Span;
-use interregnum_sim::check::HighlightKind;
 use interregnum_sim::cluster::event::{Client, EventKind as Kind};
 use interregnum_sim::internal::ExplanationLimits;
 use interregnum_sim::run::outcome::{Outcome, Violation};
-use interregnum_sim::run::stored_text::node_number;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most processes whose state is given, and the most repeated steps of each.
@@ -31,8 +31,7 @@ pub(super) struct Repetitions<'t> {
 
 impl<'t> Repetitions<'t> {
     pub(super) fn of(steps: &Steps<'t>, outcome: &Outcome, end_ns: u64) -> Self {
-        let calm = outcome.highlights.iter().find(|event| event.kind == HighlightKind::Calm);
-        let calm_ns = calm.map_or(0, |it| it.at_ns);
+        let calm_ns = calm_began_ns(outcome).unwrap_or(0);
         let mut similar = BTreeMap::<_, Vec<_>>::new();
         for (index, step) in steps
             .all
@@ -85,7 +84,7 @@ impl Narrator<'_, '_> {
     ) -> Vec<String> {
         let open = self.oldest_open_call().map(|call| &self.steps.all[call]);
         let healed = outcome.calm.as_ref().and_then(|calm| calm.healed.as_ref());
-        let is_among = |nodes: &[u8], name| node_number(name).is_some_and(|it| nodes.contains(&it));
+        let is_among = |nodes: &[u8], name| node_in(name).is_some_and(|it| nodes.contains(&it.0));
         let is_healed = |name| healed.is_none_or(|healed| is_among(healed, name));
         let mut processes = Vec::from_iter(&self.steps.processes);
         processes.sort_by_key(|(name, _)| {
@@ -104,7 +103,7 @@ impl Narrator<'_, '_> {
             } else {
                 self.condition(process, repeated.is_empty(), violation.at_ns)
             };
-            let shown_name = self.nodes.of_process(name);
+            let shown_name = self.nodes.nodes.of_process(name);
             if let Some(condition) = condition {
                 lines.push(round_times(&format!("{shown_name}{label} {condition}")));
             }
@@ -121,7 +120,7 @@ impl Narrator<'_, '_> {
                     continue;
                 }
                 let count = format_count(*count as u64, "time");
-                let what = self.describe(*last, &BTreeSet::new(), &|_| true);
+                let what = self.describe(*last, StepStyle::WHOLE);
                 let change = self.change(step);
                 let change = if change.is_empty() { change } else { format!("  [{change}]") };
                 let indent = if is_program { "" } else { "  " };
@@ -152,7 +151,7 @@ impl Narrator<'_, '_> {
             "The oldest open call{known} is {}'s {}, at {} since {}.",
             client(line),
             self.value(line.value()),
-            self.nodes.of_process(step.actor()),
+            self.nodes.nodes.of_process(step.actor()),
             Span::nanos(line.at_ns)
         );
         let id = line.call()?;

@@ -3,14 +3,15 @@
 use super::activities::{is_formality, shape_of};
 use super::connections::Connections;
 use crate::story::debug_tree::{Change, changes};
+use crate::story::node_names::node_in;
 use crate::story::values::variants;
-use interregnum_core::{Activity, CallId, FileActivity};
+use interregnum_core::{Activity, CallId, FileActivity, NodeId};
 use interregnum_sim::campaign::recording::FailureTrace;
 use interregnum_sim::cluster::event::EventKind as Kind;
 use interregnum_sim::run::outcome::{TraceLine, Violation};
-use interregnum_sim::run::stored_text::node_number;
 use interregnum_sim::run::trace::StepEnd;
 use interregnum_sim::run::traced::{Detail, PowerFailure, TracedEvent};
+use interregnum_sim::system::Wording;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The states of the last steps are compared for the selection, up to this number of bytes.
@@ -32,6 +33,8 @@ pub(super) enum Arrival {
 /// A step of a run. Other steps are named by their indices.
 pub(super) struct TraceStep<'t> {
     pub(super) kind: Kind,
+    /// `None` for a step of a client.
+    pub(super) node: Option<NodeId>,
     /// The input or the disturbance, and then its effects. If the process only waited for its disk, the end of the sync
     /// and its effects follow.
     pub(super) lines: Vec<&'t TracedEvent>,
@@ -112,6 +115,16 @@ impl<'t> TraceStep<'t> {
         let last = self.activities().next_back();
         matches!(last, Some(Activity::File { operation: FileActivity::Sync, .. }))
             && sync_count < MAX_SYNCS_PER_STEP
+    }
+
+    /// Returns true if nothing but a lower layer acts in the step.
+    pub(super) fn is_of_lower_layer(&self) -> bool {
+        !self.is_disturbance() && self.lines.iter().all(|line| line.wording == Wording::LowerLayer)
+    }
+
+    /// Returns true if the step is on one of these nodes.
+    pub(super) fn is_on(&self, nodes: &[u8]) -> bool {
+        self.node.is_some_and(|node| nodes.contains(&node.0))
     }
 
     pub(super) fn has_bug(&self) -> bool {
@@ -365,6 +378,7 @@ impl<'t> Steps<'t> {
         };
         self.all.push(TraceStep {
             kind,
+            node: line.ends()[0].and_then(node_in),
             lines: Vec::new(),
             cause,
             previous_change: process.and_then(|process| process.latest_change),
@@ -414,9 +428,7 @@ impl<'t> Steps<'t> {
 
     /// Returns the last step with a line at this time, on this node if one is given.
     pub(super) fn at(&self, lines: &[TraceLine], at_ns: u64, node: Option<u8>) -> Option<usize> {
-        let is_on_node = |line: &TraceLine| {
-            node.is_none() || line.process.as_deref().and_then(node_number) == node
-        };
+        let is_on_node = |line: &TraceLine| node.is_none() || line.node() == node;
         let lines = lines.iter().rev().filter(|line| line.at_ns == at_ns && is_on_node(line));
         lines.filter_map(|line| self.step_of_line.get(&line.line).copied()).next()
     }

@@ -99,7 +99,7 @@ fn causes_are_followed_and_nothing_is_added() {
         NOISE.repeat(50)
     ));
     let expected = [
-        "n0 timer Retry fires: sends Store(7) to n1",
+        "n0 wakes for its timer Retry: sends Store(7) to n1",
         "n1 gets Store(7) from n0: writes Value(7); after the sync, sends Stored to n0",
     ];
     let mut outcome = failed(&trace, "wrong", Vec::new());
@@ -120,7 +120,7 @@ fn a_lost_write_is_shown_with_its_content() {
     ));
     let outcome = failed(&trace, "wrong", Vec::new());
     let expected = [
-        "n1 gets Ask(4) from n0: writes Term(4) (lost at 2ms)",
+        "n1 gets Ask(4) from n0: writes Term(4) (never synced, and lost at 2ms)",
         "n1 loses power: loses the unsynced write Term(4)",
         "n1 restarts",
         "n1 gets Ask(4) from n3",
@@ -157,7 +157,7 @@ fn the_short_story_has_an_early_lost_write_of_another_node() {
     let mut outcome = failed(&trace, "wrong", Vec::new());
     outcome.violation.as_mut().unwrap().nodes = vec![0];
     let moments = explained(&outcome, &trace).story.unwrap().moments;
-    let loss = "n1 loses power: loses the unsynced Term(4)";
+    let loss = "n1 loses power: loses the unsynced write Term(4)";
     assert!(moments.iter().any(|moment| moment.what == loss), "{moments:#?}");
 }
 
@@ -171,8 +171,8 @@ fn an_earlier_step_with_a_rare_name_is_added_and_one_with_a_common_name_is_not()
     assert_eq!(
         steps,
         [
-            "n3 timer Flush fires: writes Entry {slot: s31} (not yet durable)",
-            "n1 timer Apply fires"
+            "n3 wakes for its timer Flush: writes Entry {slot: s31} (not yet durable)",
+            "n1 wakes for its timer Apply"
         ]
     );
 }
@@ -236,8 +236,8 @@ fn evidence_without_a_shown_step_is_listed() {
 
 /// Explains a run in which `n0` and `n1` are of the kind `db`.
 fn explained_with_kinds(outcome: &Outcome, trace: &FailureTrace) -> Explanation {
-    let node_names = NodeNames::of(&[NodeKind::new("db", NodeSet::first(2))]);
-    let background = explanation::Background { node_names, ..Default::default() };
+    let kinds = vec![NodeKind::new("db", NodeSet::first(2))];
+    let background = explanation::Background { kinds, ..Default::default() };
     Explanation::of_trace(outcome, trace, &background).0
 }
 

@@ -4,8 +4,8 @@ use super::activities::{LATE_NS, is_formality, name_of};
 use super::connections::End;
 use super::wording::Narrator;
 use crate::formatting::{format_count, printable_text};
-use crate::story::values::round_times;
-use interregnum_core::{Awaited, NodeId, ShortBytes, Span, WaitingTask};
+use crate::story::words::time;
+use interregnum_core::{Awaited, NodeId, ShortBytes, WaitingTask};
 use interregnum_sim::cluster::event::{CrashCause, EventKind as Kind};
 use interregnum_sim::run::traced::Detail;
 use std::collections::BTreeMap;
@@ -20,6 +20,8 @@ const MAX_CONNECTIONS: usize = 2;
 pub(super) struct Wait {
     pub(super) words: String,
     pub(super) step: Option<usize>,
+    /// The time since which a task waits that may only be idle.
+    pub(super) idle_since_ns: Option<u64>,
 }
 
 /// The chance that a wait is the cause of a hang, from the highest to the lowest.
@@ -47,10 +49,6 @@ fn suspicion(task: &WaitingTask, late_ns: u64) -> Option<Suspicion> {
     })
 }
 
-fn time(at_ns: u64) -> String {
-    round_times(&Span::nanos(at_ns).to_string())
-}
-
 fn further(count: usize, noun: &str) -> String {
     if count > 1 {
         format!(" (and {} like it)", format_count(count as u64 - 1, noun))
@@ -65,6 +63,7 @@ impl Narrator<'_, '_> {
         &self,
         tasks: &BTreeMap<String, Vec<WaitingTask>>,
         late_ns: u64,
+        hang_ns: Option<u64>,
     ) -> Vec<Wait> {
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         for (process, own) in tasks {
@@ -88,16 +87,11 @@ impl Narrator<'_, '_> {
             firsts
                 .extend(first.map(|(suspicion, task)| (*suspicion, *process, *task, group.len())));
         }
-        // Of the tasks that may be idle, one that has worked until lately tells most.
+        // Of the tasks that may be idle, one that has worked until the hang tells most.
         firsts.sort_by_key(|(suspicion, _, task, _)| {
-            (
-                *suspicion,
-                if *suspicion >= Suspicion::AwaitsSignal {
-                    Span::MAX - task.since
-                } else {
-                    task.since
-                },
-            )
+            let may_be_idle = *suspicion >= Suspicion::AwaitsSignal;
+            let near_ns = if may_be_idle { hang_ns.unwrap_or(u64::MAX) } else { 0 };
+            (*suspicion, task.since.as_nanos().abs_diff(near_ns))
         });
         let busy_count = firsts.iter().filter(|first| first.0 != Suspicion::Idle).count();
         let shown_count = MAX_TASKS.min(busy_count + MAX_IDLE_TASKS);
@@ -106,6 +100,9 @@ impl Narrator<'_, '_> {
             let mut wait = self.describe_task(process, task, *count);
             if *suspicion == Suspicion::Idle {
                 wait.step = None;
+                wait.idle_since_ns = Some(0);
+            } else if *suspicion >= Suspicion::AwaitsSignal {
+                wait.idle_since_ns = Some(task.since.as_nanos());
             }
             waits.push(wait);
         }
@@ -114,7 +111,11 @@ impl Narrator<'_, '_> {
                 "… and {}",
                 format_count((firsts.len() - shown_count) as u64, "other kind")
             );
-            waits.push(Wait { words: words + " of tasks or threads", step: None });
+            waits.push(Wait {
+                words: words + " of tasks or threads",
+                step: None,
+                idle_since_ns: Some(0),
+            });
         }
         waits.extend(self.unanswered_requests());
         waits.extend(self.unread_writes());
@@ -150,7 +151,7 @@ impl Narrator<'_, '_> {
     fn describe_task(&self, process: &str, task: &WaitingTask, count: usize) -> Wait {
         let mut words = format!(
             "{}: {}{} waits since {}",
-            self.nodes.of_process(process),
+            self.nodes.nodes.of_process(process),
             task.name,
             further(count, "other"),
             time(task.since.as_nanos())
@@ -180,18 +181,22 @@ impl Narrator<'_, '_> {
                 break;
             }
         }
-        Wait { words: printable_text(&words), step }
+        Wait { words: printable_text(&words), step, idle_since_ns: None }
     }
 
     fn describe_awaited(&self, awaited: &Awaited) -> String {
         match awaited {
             Awaited::Task(words) | Awaited::Signal(words) | Awaited::Work(words) => words.clone(),
             Awaited::Room(Some(link)) => {
-                format!("room to send to {} on {}", self.nodes.of_node(link.peer), name_of(*link))
+                format!(
+                    "room to send to {} on {}",
+                    self.nodes.nodes.of_node(link.peer),
+                    name_of(*link)
+                )
             }
             Awaited::Room(None) => "room to send".to_owned(),
             Awaited::Bytes(Some(link)) => {
-                format!("bytes from {} on {}", self.nodes.of_node(link.peer), name_of(*link))
+                format!("bytes from {} on {}", self.nodes.nodes.of_node(link.peer), name_of(*link))
             }
             Awaited::Bytes(None) => "bytes from a socket".to_owned(),
             _ => "a timer".to_owned(),
@@ -215,7 +220,8 @@ impl Narrator<'_, '_> {
         let mut waits = Vec::new();
         for ends in by_node.values() {
             if let Some((step, end)) = ends.iter().min_by_key(|(step, _)| *step) {
-                waits.push(Wait { words: describe(end, *step, ends.len()), step: Some(*step) });
+                let words = describe(end, *step, ends.len());
+                waits.push(Wait { words, step: Some(*step), idle_since_ns: None });
             }
         }
         waits.sort_by_key(|wait| wait.step);
@@ -238,9 +244,9 @@ impl Narrator<'_, '_> {
         self.first_of_each_node(select, |end, step, count| {
             format!(
                 "{} has read {} from {} on {} at {}, and has not answered on that connection{}",
-                self.nodes.of_node(end.node),
+                self.nodes.nodes.of_node(end.node),
                 ShortBytes(end.unanswered.unwrap_or_default().1),
-                self.nodes.of_node(end.link.peer),
+                self.nodes.nodes.of_node(end.link.peer),
                 name_of(end.link),
                 self.time_of(step),
                 further(count, "request")
@@ -263,10 +269,10 @@ impl Narrator<'_, '_> {
         self.first_of_each_node(select, |end, step, count| {
             format!(
                 "{} has never {} {}, on which {} sent {} at {}{}",
-                self.nodes.of_node(end.link.peer),
+                self.nodes.nodes.of_node(end.link.peer),
                 if end.other.is_some() { "read the rest of" } else { "accepted" },
                 name_of(end.link),
-                self.nodes.of_node(end.node),
+                self.nodes.nodes.of_node(end.node),
                 ShortBytes(end.unread_writes()[0].2),
                 self.time_of(step),
                 further(count, "connection")
@@ -285,8 +291,8 @@ impl Narrator<'_, '_> {
             self.steps.all[step].has(Kind::Crashed).then_some((end.node, step))
         };
         self.first_of_each_node(select, |end, step, count| {
-            let own = self.nodes.of_node(end.node);
-            let peer = self.nodes.of_node(end.link.peer);
+            let own = self.nodes.nodes.of_node(end.node);
+            let peer = self.nodes.nodes.of_node(end.link.peer);
             let name = name_of(end.link);
             let others = further(count, "connection");
             let at = self.time_of(step);

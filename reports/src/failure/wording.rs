@@ -1,23 +1,24 @@
 //! Says in words what a step did.
 
 use super::steps::{Arrival, Steps, TraceStep, is_restart};
-use crate::formatting::{format_count, printable};
+use crate::formatting::{self, format_count, format_length, printable, printable_text};
 use crate::story::debug_tree::{self, abridged};
-use crate::story::node_names::NodeNames;
-use crate::story::values::{names_in, round_times, variants};
+use crate::story::node_names::Names;
+use crate::story::values::{
+    names_in, readable, round_times, variants, with_closed_brackets, with_relative_times,
+    without_obvious_labels,
+};
 use interregnum_core::Span;
 use interregnum_sim::cluster::event::{
     Client, CrashCause, DiskResult, DropCause, EventKind as Kind,
 };
 use interregnum_sim::run::traced::{Detail, TracedEvent};
+use interregnum_sim::system::Wording;
 use std::collections::BTreeSet;
 
-/// The most characters of one value. In a step that is too long, the values of unimportant effects get fewer.
+/// The most characters of one value, and those of a value that is always whole.
 const MAX_VALUE_CHARS: usize = 220;
-const SHORT_VALUE_CHARS: usize = 50;
-const MAX_STEP_CHARS: usize = 500;
-/// Unimportant effects after these are only counted.
-const MAX_PHRASES: usize = 10;
+const SHORT_VALUE_CHARS: usize = 28;
 /// The duration of a slower sync is given even if the process waits for it.
 const SLOW_SYNC_NS: u64 = 20_000_000;
 /// The most receivers or records in one phrase, apart from important ones.
@@ -30,9 +31,46 @@ pub(super) struct Narrator<'s, 't> {
     pub(super) steps: &'s Steps<'t>,
     /// The names of the failure. They are kept where a value is cut.
     pub(super) names: BTreeSet<String>,
-    pub(super) nodes: &'s NodeNames,
+    pub(super) nodes: Names<'s>,
     /// The patterns of the lines that programs print in runs that pass, if they are known.
     pub(super) usual_lines: Option<&'s BTreeSet<String>>,
+}
+
+/// The length of the words for a step.
+#[derive(Clone, Copy)]
+pub(super) struct StepStyle<'s> {
+    pub(super) max_chars: usize,
+    /// The most characters of an important value and of another one, from the first attempt to the last. With 0, only the name of
+    /// its variant is left.
+    value_chars: &'static [(usize, usize)],
+    /// Unimportant effects after these are only counted.
+    max_phrases: usize,
+    /// True to use the system's own words for values, and to leave out probes, copies of records and harmless delays.
+    is_brief: bool,
+    /// True if the values of lower layers are left out.
+    pub(super) folds: bool,
+    /// The lines that are evidence or lead to chosen steps. They are never left out.
+    pub(super) followed: &'s BTreeSet<u64>,
+    pub(super) tells_timer: &'s dyn Fn(&str) -> bool,
+}
+
+impl StepStyle<'static> {
+    pub(super) const WHOLE: Self = Self {
+        max_chars: 500,
+        value_chars: &[(MAX_VALUE_CHARS, MAX_VALUE_CHARS), (MAX_VALUE_CHARS, 50)],
+        max_phrases: 10,
+        is_brief: false,
+        folds: false,
+        followed: &BTreeSet::new(),
+        tells_timer: &|_| true,
+    };
+    pub(super) const BRIEF: Self = Self {
+        value_chars: &[(110, 70), (90, 45), (90, 0), (70, 0), (55, 0)],
+        max_phrases: 4,
+        is_brief: true,
+        tells_timer: &|_| false,
+        ..Self::WHOLE
+    };
 }
 
 /// The words for one or more effects that differ only in their ends, such as the receivers of a message.
@@ -71,117 +109,122 @@ impl Narrator<'_, '_> {
         abridged(text, MAX_VALUE_CHARS, &self.names)
     }
 
-    /// Describes the input of a step and its effects. `followed` has the lines that are evidence or lead to chosen steps, which
-    /// are never left out. `tells_timer` selects the timers to name.
-    pub(super) fn describe(
-        &self,
-        index: usize,
-        followed: &BTreeSet<u64>,
-        tells_timer: &dyn Fn(&str) -> bool,
-    ) -> String {
+    /// Describes the input of a step and its effects, in words that continue the name of its process.
+    pub(super) fn describe(&self, index: usize, style: StepStyle<'_>) -> String {
         let step = &self.steps.all[index];
         if step.is_of_program {
-            return self.describe_program(index, followed);
+            return self.describe_program(index, style.followed);
         }
-        round_times(&self.describe_machine(step, followed, tells_timer))
+        if let Some(words) = step.retold() {
+            let is_lost = step.lines.iter().any(|line| !self.loss(line).is_empty());
+            // The simulated object store knows its callers only by their numbers.
+            let words = printable_text(&self.nodes.nodes.translate(words));
+            let words = formatting::abridged(&words, style.max_chars.min(2 * MAX_NOTE_CHARS));
+            return round_times(&words)
+                + if is_lost { " (its message does not arrive)" } else { "" };
+        }
+        let mut words = String::new();
+        for limits in style.value_chars {
+            words = round_times(&self.describe_machine(step, style, *limits));
+            if words.chars().count() <= style.max_chars {
+                break;
+            }
+        }
+        words
     }
 
     /// Describes one line without the others of its step.
     pub(super) fn describe_line(&self, line: &TracedEvent) -> String {
-        let (words, end) = self.phrase(line, MAX_VALUE_CHARS, true);
+        let (words, end) = self.phrase(line, &[], (MAX_VALUE_CHARS, false));
         format!("{words} {end}").trim_end().to_owned()
     }
 
     fn describe_machine(
         &self,
         step: &TraceStep<'_>,
-        followed: &BTreeSet<u64>,
-        tells_timer: &dyn Fn(&str) -> bool,
+        style: StepStyle<'_>,
+        limits: (usize, usize),
     ) -> String {
-        if let Some(words) = step.retold() {
-            let is_lost = step.lines.iter().any(|line| !self.loss(line).is_empty());
-            // The simulated object store knows its callers only by their numbers.
-            let words = self.nodes.translate(words);
-            let words = String::from_iter(words.chars().take(2 * MAX_NOTE_CHARS).map(printable));
-            return words + if is_lost { " (its message does not arrive)" } else { "" };
-        }
-        let mut effects = self.phrases(step, followed, false);
-        if effects.concat().len() > MAX_STEP_CHARS {
-            effects = self.phrases(step, followed, true);
-        }
-        let sent = step.first().sent_at_ns.map(Span::nanos);
+        let hides_lower = style.folds && !step.is_of_lower_layer() && !step.is_disturbance();
+        let mut effects = self.phrases(step, StepStyle { folds: hides_lower, ..style }, limits);
+        let first = step.first();
+        let age_ns = first.sent_at_ns.map_or(0, |at_ns| first.at_ns.saturating_sub(at_ns));
         let input = effects.remove(0)
-            + &match (step.arrival, sent) {
-                (Some(Arrival::Repeated), _) => " (a duplicate)".to_owned(),
-                (Some(Arrival::Overtaken), Some(at)) => format!(" (sent at {at}, overtaken)"),
-                (Some(Arrival::Late), Some(at)) => format!(" (sent at {at})"),
-                _ => String::new(),
+            + &match step.arrival {
+                Some(Arrival::Repeated) => " once more".to_owned(),
+                Some(Arrival::Overtaken) => " after a later message".to_owned(),
+                Some(Arrival::Late) => format!(" after {} on its way", format_length(age_ns)),
+                None => String::new(),
             };
-        let unshown = step.notes().count().saturating_sub(MAX_NOTES);
-        let notes = step
-            .notes()
-            .skip(unshown)
-            .map(|note| format!("{note:.MAX_NOTE_CHARS$}").chars().map(printable).collect());
-        effects.splice(
-            ..0,
-            (unshown > 0)
-                .then(|| format_count(unshown as u64, "earlier note"))
-                .into_iter()
-                .chain(notes),
-        );
-        let now = step.lines.last().map_or(0, |line| line.at_ns);
-        let is_told = |name: &str| !name.is_empty() && tells_timer(name);
-        let armed = step.armed_timers().filter(|(name, _)| is_told(name)).take(MAX_TIMERS);
-        effects.extend(
-            armed.map(|(name, due)| format!("arms {}", self.timer(name, due.saturating_sub(now)))),
-        );
+        let notes = Vec::from_iter(step.notes());
+        let unshown = notes.len().saturating_sub(if style.is_brief { 1 } else { MAX_NOTES });
+        let mut clauses = Vec::new();
+        if unshown > 0 && !style.is_brief {
+            clauses.push(format_count(unshown as u64, "earlier note"));
+        }
+        for note in &notes[unshown..] {
+            clauses.push(printable_text(&formatting::abridged(note, limits.0.min(MAX_NOTE_CHARS))));
+        }
+        clauses.extend(effects);
+        let armed =
+            step.armed_timers().filter(|(name, _)| !name.is_empty() && (style.tells_timer)(name));
+        for (name, due) in armed.take(MAX_TIMERS) {
+            clauses.push(format!("arms {}", self.timer(name, due.saturating_sub(step.last_ns()))));
+        }
         let is_same =
             step.before.zip(step.after).is_some_and(|(old, new)| old.timers == new.timers);
-        if effects.is_empty() && is_same && !step.is_disturbance() && !step.changes_state() {
-            effects.push("no visible effect".to_owned());
+        let is_idle = step.lines.iter().skip(1).all(|line| line.is_silent());
+        if clauses.is_empty()
+            && is_idle
+            && is_same
+            && !step.is_disturbance()
+            && !step.changes_state()
+        {
+            clauses.push("no visible effect".to_owned());
         }
-        if step.first().is_silent() && !effects.is_empty() {
-            effects.join("; ")
-        } else if effects.is_empty() {
+        if clauses.is_empty() {
             input
+        } else if first.is_silent() || hides_lower && first.wording == Wording::LowerLayer {
+            clauses.join("; ")
         } else {
-            format!("{input}: {}", effects.join("; "))
+            format!("{input}: {}", clauses.join("; "))
         }
     }
 
+    /// Returns the words for the input, and then those for the effects.
     fn phrases(
         &self,
         step: &TraceStep<'_>,
-        followed: &BTreeSet<u64>,
-        is_brief: bool,
+        style: StepStyle<'_>,
+        (long, short): (usize, usize),
     ) -> Vec<String> {
         let mut phrases = Vec::<Phrase>::new();
         let mut prefix = "";
         let mut written = None;
         let mut omitted = 0;
-        for (index, line) in
-            step.lines.iter().enumerate().filter(|it| it.0 == 0 || !it.1.is_silent())
-        {
-            if index > 0 && is_sync(line) {
-                prefix = "after the sync, ";
+        for (index, line) in step.lines.iter().enumerate() {
+            let is_write = line.kind == Kind::Written;
+            let is_copy = is_write && written.replace(line.value()) == Some(line.value());
+            let is_hidden = line.is_silent()
+                || style.folds && line.wording == Wording::LowerLayer
+                || style.is_brief && (is_copy || line.kind == Kind::Probe);
+            if index > 0 && (is_hidden || is_sync(line)) {
+                prefix = if is_hidden { prefix } else { "after the sync, " };
                 continue;
             }
-            let is_needed = index == 0 || followed.contains(&line.line);
-            if !is_needed && phrases.len() > MAX_PHRASES {
+            let is_needed = index == 0 || style.followed.contains(&line.line);
+            if !is_needed && phrases.len() > style.max_phrases {
                 omitted += 1;
                 continue;
             }
-            let is_minor = is_brief
-                && !is_needed
-                && !names_in(line.value()).any(|it| self.names.contains(&it));
-            let max_chars = if is_minor { SHORT_VALUE_CHARS } else { MAX_VALUE_CHARS };
-            let mut later =
-                step.lines[index..].iter().take(50).filter(|line| line.kind != Kind::Written);
-            let is_synced = later.next().is_some_and(is_sync) && later.next().is_some();
-            let (mut words, end) = self.phrase(line, max_chars, is_synced);
-            let is_write = line.kind == Kind::Written;
-            if is_write && written.replace(line.value()) == Some(line.value()) && !prefix.is_empty()
-            {
+            let is_named = names_in(line.value()).any(|name| self.names.contains(&name));
+            let is_first =
+                style.is_brief && (phrases.len() == 1 && !is_write || step.lines.len() == 2);
+            let is_minor = short < long && !is_needed && !is_named && !is_first;
+            let max_chars = if is_minor { short } else { long };
+            let (mut words, end) =
+                self.phrase(line, &step.lines[index + 1..], (max_chars, style.is_brief));
+            if is_copy && !prefix.is_empty() {
                 "writes it again".clone_into(&mut words);
             }
             let is_like = |it: &TracedEvent| {
@@ -212,6 +255,37 @@ impl Narrator<'_, '_> {
         texts
     }
 
+    /// Makes a value of the system readable, and gives the readings of clocks as distances from that of `line`.
+    pub(super) fn readable(&self, text: &str, line: &TracedEvent) -> String {
+        round_times(&self.nodes.with_processes(&with_relative_times(&readable(text), line.clock)))
+    }
+
+    fn value_of(&self, line: &TracedEvent, (max_chars, is_brief): (usize, bool)) -> String {
+        if !is_brief {
+            return abridged(line.value(), max_chars, &self.names);
+        }
+        let text = if let Wording::Words(words) = &line.wording { words } else { line.value() };
+        let text = without_obvious_labels(&self.readable(text, line));
+        if text.chars().count() <= max_chars.max(SHORT_VALUE_CHARS) {
+            text
+        } else if max_chars == 0 {
+            variants(&text).next().unwrap_or("…").to_owned()
+        } else {
+            with_closed_brackets(abridged(&text, max_chars, &self.names))
+        }
+    }
+
+    /// The main process of another node goes by the name of that node.
+    fn peer(&self, line: &TracedEvent) -> String {
+        let peer = line.peer.as_deref().unwrap_or_default();
+        match self.nodes.part_of(peer) {
+            Some(part) if matches!(line.kind, Kind::Notified | Kind::Noticed) => {
+                format!("its {part}")
+            }
+            _ => self.nodes.with_processes(self.nodes.nodes.of_process(peer)),
+        }
+    }
+
     pub(super) fn timer(&self, name: &str, left_ns: u64) -> String {
         let name =
             if name == "()" || name.is_empty() { "its timer".to_owned() } else { self.value(name) };
@@ -222,49 +296,62 @@ impl Narrator<'_, '_> {
         }
     }
 
-    /// Returns the words for a line, and separately their end. `is_synced` is true if the step goes on after a sync.
-    fn phrase(&self, line: &TracedEvent, max_chars: usize, is_synced: bool) -> (String, String) {
-        let short = |text| abridged(text, max_chars, &self.names);
-        let value = short(line.value());
-        let peer = self.nodes.of_process(line.peer.as_deref().unwrap_or(""));
+    /// Returns the words for a line, and separately their end. `later` has the further lines of its step. `length` has the most
+    /// characters of a value, and true for the brief style.
+    fn phrase(
+        &self,
+        line: &TracedEvent,
+        later: &[&TracedEvent],
+        length: (usize, bool),
+    ) -> (String, String) {
+        let short = |text| abridged(text, length.0.max(SHORT_VALUE_CHARS), &self.names);
+        let value = self.value_of(line, length);
+        let peer = self.peer(line);
         let phrase = match (line.kind, &line.detail) {
-            (Kind::Sent, _) => {
-                return (format!("sends {value} to"), format!("{peer}{}", self.loss(line)));
+            (Kind::Sent | Kind::Notified, _) => {
+                return (format!("sends {value} to"), peer + self.loss(line));
             }
             (Kind::Written, _) => {
-                let end = format!("{} {}", self.place(line), self.durability(line, is_synced));
+                let end =
+                    format!("{} {}", self.place(line), self.durability(line, later, length.1));
                 return (format!("writes {value}"), end.trim().to_owned());
             }
-            (Kind::Notified, _) => return (format!("tells {value} to"), peer.to_owned()),
             (Kind::Forgotten, _) => {
                 let write = self.lost_write(line);
                 // If the trace lacks the write, only its node and its place are known.
                 let lost = if write.kind == Kind::Forgotten {
-                    self.nodes.translate(write.value())
+                    self.nodes.nodes.translate(write.value())
                 } else {
-                    short(write.value())
+                    self.value_of(write, length)
                 };
                 return ("loses the unsynced write".into(), lost);
             }
-            (Kind::Damaged, _) => return ("its disk is damaged at".into(), short(&line.what)),
+            (Kind::Damaged, _) => return ("has its disk damaged at".into(), short(&line.what)),
             (Kind::Delivered | Kind::Noticed, _) => format!("gets {value} from {peer}"),
-            (Kind::Fired, _) if value == "()" || value.is_empty() => "its timer fires".to_owned(),
-            (Kind::Fired, _) => format!("timer {value} fires"),
-            (Kind::Called, _) => format!("{} calls {value}", client(line)),
+            (Kind::Fired, _) if value == "()" || value.is_empty() => {
+                "wakes for its timer".to_owned()
+            }
+            (Kind::Fired, _) => format!("wakes for its timer {value}"),
+            (Kind::Called, _) => format!("gets the call {value} from {}", client(line)),
             (Kind::Asked, _) => format!("calls {value} (has not arrived)"),
             (Kind::Answered, _) => format!("receives {value}"),
-            (Kind::Replied, _) => format!("replies {value} to {}", self.call(line)),
-            _ if is_sync(&line) && value == "()" => "a sync ends".to_owned(),
-            _ if is_sync(&line) => format!("the sync of {value} ends"),
-            (_, Some(Detail::Disk(DiskResult::Read))) => format!("the read of {value} ends"),
-            (Kind::DiskDone, _) => format!("the disk reports {}", short(&line.what)),
+            (Kind::Replied, _) => {
+                let is_repeated =
+                    later.iter().any(|it| it.kind == line.kind && it.value() == line.value());
+                let call = if is_repeated { client(line) } else { self.call(line, length) };
+                return (format!("replies {value} to"), call);
+            }
+            _ if is_sync(&line) && value == "()" => "ends a sync".to_owned(),
+            _ if is_sync(&line) => format!("ends the sync of {value}"),
+            (_, Some(Detail::Disk(DiskResult::Read))) => format!("ends the read of {value}"),
+            (Kind::DiskDone, _) => format!("gets {} from its disk", short(&line.what)),
             (Kind::Misread, _) => format!("misreads {value}"),
             (Kind::Fact, _) if let Some(action) = line.program_action() => shortened_action(action),
             (Kind::Fact, _) => line
                 .logged()
                 .map_or(format!("claims {value}"), |it| format!("logs `{}`", short(it))),
             (Kind::Probe, _) => format!("reaches {value}"),
-            (Kind::ToldExit, _) => format!("learns that {value}"),
+            (Kind::ToldExit, _) => format!("learns that {}", self.nodes.with_parts(&value)),
             (Kind::Booted, _) => if is_restart(line) { "restarts" } else { "starts" }.to_owned(),
             (_, Some(Detail::SwitchedOff)) => {
                 "is switched off by the operator, as the change is complete".into()
@@ -275,8 +362,8 @@ impl Narrator<'_, '_> {
             (Kind::Halted, _) => format!("halts: {value}"),
             (Kind::Paused, _) => "is paused".to_owned(),
             (Kind::Resumed, _) => "resumes".to_owned(),
-            (Kind::Replaced, _) => "its disk is replaced by a blank one".to_owned(),
-            (Kind::ClockChanged, _) => format!("its clock changes: {value}"),
+            (Kind::Replaced, _) => "gets a blank disk".to_owned(),
+            (Kind::ClockChanged, _) => format!("has its clock changed: {value}"),
             _ => value,
         };
         (phrase, String::new())
@@ -290,26 +377,33 @@ impl Narrator<'_, '_> {
         }
     }
 
-    fn durability(&self, write: &TracedEvent, is_synced: bool) -> String {
+    /// Says if a write is never synced, or is not durable yet when its process tells others something.
+    fn durability(&self, write: &TracedEvent, later: &[&TracedEvent], is_brief: bool) -> String {
         let fate = self.steps.fates.get(&write.line);
+        let mut before_fate =
+            later.iter().take(50).filter(|it| fate.is_none_or(|fate| it.line < fate.line));
+        let is_told_early = before_fate.any(|line| matches!(line.kind, Kind::Sent | Kind::Replied));
+        let is_awaited =
+            !is_told_early && (later.is_empty() && !is_brief || later.iter().any(is_sync));
         match fate.map(|fate| (fate.kind, fate.at_ns, fate.at_ns.saturating_sub(write.at_ns))) {
+            Some((Kind::Durable, ..)) | None if is_brief && !is_told_early => String::new(),
             None if write.line < self.steps.complete_from => String::new(),
             None => "(not yet durable)".to_owned(),
-            Some((Kind::Durable, _, ..SLOW_SYNC_NS)) if is_synced => String::new(),
+            Some((Kind::Durable, _, ..SLOW_SYNC_NS)) if is_awaited => String::new(),
             Some((Kind::Durable, _, delay)) => format!("(durable {} later)", Span::nanos(delay)),
-            Some((_, at_ns, _)) => format!("(lost at {})", Span::nanos(at_ns)),
+            Some((_, at_ns, _)) => format!("(never synced, and lost at {})", Span::nanos(at_ns)),
         }
     }
 
     /// Names the place of a write if it is on a shared disk, or is damaged at some time.
-    pub(super) fn place(&self, write: &TracedEvent) -> String {
+    fn place(&self, write: &TracedEvent) -> String {
         let Some(Detail::Place { name, is_shared }) = &write.detail else { return String::new() };
         let is_named = *is_shared || self.steps.damaged_places.contains(&**name);
         if is_named { format!("to {name}") } else { String::new() }
     }
 
     /// Describes the call to which a line replies, unless the same step has received it.
-    fn call(&self, reply: &TracedEvent) -> String {
+    fn call(&self, reply: &TracedEvent, (max_chars, is_brief): (usize, bool)) -> String {
         let Steps { all, calls, replies, .. } = self.steps;
         let call =
             reply.call().and_then(|id| calls.get(&id).filter(|it| replies.get(&id) != Some(it)));
@@ -317,7 +411,7 @@ impl Narrator<'_, '_> {
         format!(
             "{}'s {}, called at {}",
             client(reply),
-            self.value(call.value()),
+            self.value_of(call, (if is_brief { max_chars / 2 } else { MAX_VALUE_CHARS }, is_brief)),
             Span::nanos(call.at_ns)
         )
     }

@@ -4,40 +4,38 @@
 //!
 //! | module | content |
 //! | --- | --- |
-//! | `processes`, `roles`, `faults` | make moments from the chronicle and the outcome |
+//! | `whole_run`, `processes`, `roles` | offer the moments of a run, from its chronicle and its outcome |
+//! | `selection` | chooses the offers that fit, with their causes |
+//! | `words`, `node_names` | the words for faults, processes and roles, and the names of nodes |
+//! | `values`, `debug_tree` | the words for the values of a system |
 //! | `scene` | the state of the cluster at one time |
-//! | `values`, `debug_tree`, `node_names`, `fault_words` | the words for values, nodes and faults |
 
 pub(crate) mod debug_tree;
-pub(crate) mod fault_words;
-pub(crate) mod faults;
+pub(crate) mod fault_kinds;
 pub(crate) mod node_names;
 mod processes;
 mod roles;
 pub(crate) mod scene;
+pub(crate) mod selection;
 pub(crate) mod values;
+mod whole_run;
+pub(crate) mod words;
 
-use crate::formatting::{abridged, format_length, format_time};
+use crate::formatting::{format_length, format_time};
 use interregnum_sim::check::RoleLane;
-use interregnum_sim::internal::{Chronicle, Entry};
-use interregnum_sim::run::latency::Outage;
+use interregnum_sim::internal::Chronicle;
 use interregnum_sim::run::outcome::{Outcome, as_hex};
 use node_names::{Names, NodeNames};
 use scene::{LinkChange, NodeStates};
 use schemars::JsonSchema;
+use selection::{Offer, REPEAT, rank_whole_run, select};
 use serde::{Deserialize, Serialize};
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use words::Words;
 
 /// The most moments that a stored story has.
 pub(crate) const MAX_MOMENTS: usize = 300;
-/// The most characters of a moment, and of a fact in one.
-const MAX_MOMENT_CHARS: usize = 240;
-const MAX_CLAIM_CHARS: usize = 70;
-/// The number of longest spans whose moments come before all others.
-const MAX_LONG_SPANS: usize = 4;
-/// A shorter outage is no moment, and a shorter time of service does not end a series of outages. The time line shows both.
-const MIN_OUTAGE_NS: u64 = 250_000_000;
+/// The most moments of a series that a short story tells one by one.
+const MAX_UNFOLDED: usize = 2;
 
 /// The story of one run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -50,6 +48,9 @@ pub(crate) struct Story {
     pub(crate) moments: Vec<Moment>,
     /// The number of moments that were left out.
     pub(crate) left_out: u64,
+    /// The number of faults that had an effect before the calm phase.
+    #[serde(default)]
+    pub(crate) fault_count: u64,
     /// Sentences that belong to no moment.
     pub(crate) notes: Vec<String>,
     /// The nodes that pictures show, the most eventful first.
@@ -65,7 +66,7 @@ pub(crate) struct Story {
 }
 
 /// One moment of a story.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub(crate) struct Moment {
     /// The virtual time.
     pub(crate) at_ns: u64,
@@ -73,7 +74,7 @@ pub(crate) struct Moment {
     pub(crate) kind: MomentKind,
     /// A clause in the present tense.
     pub(crate) what: String,
-    /// The end of a fault, if it has ended.
+    /// The end of a fault or of a term, if it has ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) until_ns: Option<u64>,
     /// For a change of a role or of the service, the longer one of the times that it ends and begins.
@@ -85,11 +86,54 @@ pub(crate) struct Moment {
     /// True if the planted bug acts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_bug: bool,
+    /// The index of the fault that most likely has caused it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) cause: Option<usize>,
+    /// Moments with the same number repeat each other.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) series: Option<usize>,
+    /// The moments of its series that the story leaves out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) repeats: Option<Repeats>,
+    /// The number of its fault.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) fault: Option<u32>,
+    /// True if the reduction could not remove that fault.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_needed: bool,
+}
+
+/// Moments that are folded into a similar one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub(crate) struct Repeats {
+    /// Their number.
+    pub(crate) count: usize,
+    /// The virtual time of the first.
+    pub(crate) from_ns: u64,
+    /// The virtual time of the last.
+    pub(crate) to_ns: u64,
+}
+
+impl Repeats {
+    fn with(self, other: Option<Self>) -> Self {
+        let Some(other) = other else { return self };
+        Self {
+            count: self.count.saturating_add(other.count),
+            from_ns: self.from_ns.min(other.from_ns),
+            to_ns: self.to_ns.max(other.to_ns),
+        }
+    }
+}
+
+/// Returns the number of moments that these tell or fold.
+fn covered_count<'m>(moments: impl IntoIterator<Item = &'m Moment>) -> u64 {
+    let counts = moments.into_iter().map(|it| it.repeats.map_or(0, |repeats| repeats.count));
+    counts.fold(0, |sum, count| sum.saturating_add(count as u64).saturating_add(1))
 }
 
 /// The kinds of moments.
 #[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum MomentKind {
@@ -108,47 +152,47 @@ pub(crate) enum MomentKind {
     /// An outage ends, or lasts to the end.
     Service,
     /// A process makes a step that leads to the failure.
+    #[default]
     Step,
-}
-
-impl Moment {
-    pub(crate) const fn new(at_ns: u64, kind: MomentKind, what: String) -> Self {
-        Self { at_ns, kind, what, until_ns: None, span_ns: None, evidence: None, has_bug: false }
-    }
 }
 
 impl Story {
     /// Returns the story of a run, with at most [`MAX_MOMENTS`].
     pub(crate) fn of(outcome: &Outcome, chronicle: &Chronicle, nodes: &NodeNames) -> Self {
-        let mut story = Self::unabridged(outcome, chronicle, nodes);
-        let kept = Vec::from_iter(story.most_important(MAX_MOMENTS, &|_| 1).into_iter().cloned());
-        story.left_out = (story.moments.len() - kept.len()) as u64;
-        story.moments = kept;
-        story
+        let (story, offers) = Self::with_offers(outcome, chronicle, nodes);
+        story.with_whole_run(offers)
     }
 
-    pub(crate) fn unabridged(outcome: &Outcome, chronicle: &Chronicle, nodes: &NodeNames) -> Self {
+    pub(crate) fn with_whole_run(self, mut offers: Vec<Offer<'_>>) -> Self {
+        rank_whole_run(&mut offers);
+        let moments = select(&offers, MAX_MOMENTS, &|_| 1);
+        Self { left_out: offers.len() as u64 - covered_count(&moments), moments, ..self }
+    }
+
+    /// Returns a story without moments, and all moments that it could have.
+    pub(crate) fn with_offers<'c>(
+        outcome: &Outcome,
+        chronicle: &'c Chronicle,
+        nodes: &NodeNames,
+    ) -> (Self, Vec<Offer<'c>>) {
         let names = Names { nodes, parts: chronicle.parts };
+        let words = Words { names, outcome, all_nodes: chronicle.nodes };
         let mut story = Self { seed: outcome.seed, ..Self::default() };
         if outcome.lanes.is_empty() {
             story.leaders.clone_from(&chronicle.leaders);
         }
-        let (mut moments, histories) = processes::follow(chronicle, names);
-        moments.extend(faults::moments(outcome, chronicle, nodes));
-        moments.extend(told_moments(chronicle, names));
+        let (changes, histories) = processes::follow(chronicle, nodes, words::end_ns(outcome));
         let lanes = story.lanes(outcome);
-        moments.extend(roles::moments(&lanes, &moments, names, outcome.virtual_ns));
-        moments.extend(outage_moments(outcome));
-        moments.sort_by_key(|moment| (moment.at_ns, moment.kind));
-        for moment in &mut moments {
-            moment.what = abridged(&values::fold_runs_of_nodes(&moment.what), MAX_MOMENT_CHARS);
-        }
+        let offers = whole_run::offers(words, chronicle, &changes, &lanes);
         let involved = outcome.violation.as_ref().map_or(&[][..], |violation| &violation.nodes);
         story.nodes = scene::most_eventful(histories, &lanes, involved);
-        story.moments = moments;
         story.hidden_nodes = (chronicle.nodes.iter().count() - story.nodes.len()) as u64;
+        let calm_ns = words::calm_began_ns(outcome).unwrap_or(u64::MAX);
+        story.fault_count =
+            chronicle.faults.iter().filter(|it| it.has_effect && it.at_ns < calm_ns).count() as u64;
         story.links = scene::link_changes(chronicle, &story.nodes);
-        story.other_faults = faults::other_periods(outcome, chronicle);
+        story.other_faults =
+            scene::other_periods(outcome, &whole_run::other_faults(words, chronicle));
         if chronicle.lacks_beginning
             && let Some((at_ns, _)) = chronicle.entries.front()
         {
@@ -157,7 +201,7 @@ impl Story {
                 .notes
                 .push(format!("The run is long, so stops and starts before {from} are missing."));
         }
-        story
+        (story, offers)
     }
 
     /// Returns the lanes of the system's own roles. `outcome` is that of the story's run.
@@ -168,64 +212,16 @@ impl Story {
     }
 
     /// Returns the most important moments whose sizes add up to at most `room`, oldest first.
-    ///
-    /// A fault matters more than its consequences, and its first consequence of each kind more than later ones, apart from the
-    /// system's last word. Early faults are preferred, so that a long story at least tells these in full. But the longest spans are
-    /// always told, and very short ones come last.
-    pub(crate) fn most_important(
-        &self,
-        mut room: usize,
-        size: &dyn Fn(&Moment) -> usize,
-    ) -> Vec<&Moment> {
-        let mut ranked = Vec::new();
-        let mut fault_count = 0;
-        let mut counts = BTreeMap::<MomentKind, usize>::new();
-        let mut spans = Vec::from_iter(self.moments.iter().filter_map(|moment| moment.span_ns));
-        spans.sort_unstable_by_key(|span_ns| Reverse(*span_ns));
-        spans.truncate(MAX_LONG_SPANS);
-        let short_ns = spans.first().map_or(0, |longest_ns| longest_ns / 50);
-        for (index, moment) in self.moments.iter().enumerate() {
-            if let Some(span_ns) = moment.span_ns {
-                if span_ns < short_ns {
-                    ranked.push((usize::MAX, index));
-                    continue;
-                }
-                if let Some(place) = spans.iter().position(|long_ns| *long_ns == span_ns) {
-                    spans.remove(place);
-                    ranked.push((0, index));
-                    continue;
-                }
-            }
-            let next_kind = self.moments.get(index + 1).map(|next| next.kind);
-            let base = match moment.kind {
-                // The calm phase cuts some nodes off, which can have consequences.
-                MomentKind::Calm if next_kind.is_some() => 1,
-                MomentKind::Fault | MomentKind::Step => 0,
-                MomentKind::System | MomentKind::Role => 1,
-                MomentKind::Repair | MomentKind::Service => 3,
-                MomentKind::Claim | MomentKind::Calm => 6,
-            };
-            if moment.kind == MomentKind::Fault {
-                fault_count += 1;
-            }
-            if matches!(moment.kind, MomentKind::Fault | MomentKind::Repair) {
-                counts.clear();
-            }
-            let count = counts.entry(moment.kind).or_default();
-            let age = if fault_count == 0 { 3 } else { fault_count };
-            let is_result = moment.kind == MomentKind::System && next_kind != Some(moment.kind);
-            let repetitions = if is_result { 0 } else { *count };
-            ranked.push((base + 2 * repetitions + age, index));
-            *count += 1;
+    pub(crate) fn shortened(&self, room: usize, size: &dyn Fn(&Moment) -> usize) -> Vec<Moment> {
+        let mut offers = Vec::from_iter(self.moments.iter().cloned().map(Offer::of));
+        rank_whole_run(&mut offers);
+        // A long series is easier to read as one moment than in parts.
+        // The stories of earlier releases have no series, and tell the length of a fault only by its end.
+        let has_series = self.moments.iter().any(|moment| moment.series.is_some());
+        for offer in offers.iter_mut().filter(|_| has_series) {
+            offer.rank.take_if(|rank| *rank > REPEAT + MAX_UNFOLDED);
         }
-        ranked.sort_unstable();
-        let mut chosen = BTreeSet::new();
-        for (_, index) in ranked {
-            let Some(rest) = room.checked_sub(size(&self.moments[index])) else { break };
-            room = rest;
-            chosen.insert(index);
-        }
-        chosen.into_iter().map(|index| &self.moments[index]).collect()
+        select(&offers, room, size)
     }
 
     /// Formats the time of a moment, so that the times of the story line up.
@@ -243,64 +239,4 @@ impl Story {
         let fraction = at_ns % 1_000_000_000 / 10_u64.pow(9 - decimals);
         format!("{}.{fraction:0width$}s", at_ns / 1_000_000_000, width = decimals as usize)
     }
-}
-
-/// Returns the moments that the system has told. Of the facts of a process, only those of a new kind count.
-fn told_moments(chronicle: &Chronicle, names: Names<'_>) -> Vec<Moment> {
-    let mut moments = Vec::new();
-    let mut last_claims = BTreeMap::new();
-    for (at_ns, entry) in &chronicle.entries {
-        match entry {
-            Entry::Told(words) => {
-                let words = names.in_clause(&values::readable(words));
-                moments.push(Moment::new(*at_ns, MomentKind::System, words));
-            }
-            Entry::Claim(process, fact) => {
-                let kind = values::tokens(fact).next();
-                if kind.is_some() && last_claims.insert(process, kind) != Some(kind) {
-                    let fact = debug_tree::abridged(fact, MAX_CLAIM_CHARS, &BTreeSet::new());
-                    let words = format!("{} claims {fact}", names.of_process(*process));
-                    moments.push(Moment::new(*at_ns, MomentKind::Claim, words));
-                }
-            }
-            _ => {}
-        }
-    }
-    moments
-}
-
-fn outage_moments(outcome: &Outcome) -> Vec<Moment> {
-    let mut moments = Vec::new();
-    let is_series = |one: &Outage, next: &Outage| next.at_ns < one.until_ns() + MIN_OUTAGE_NS;
-    for series in outcome.latency.outages.chunk_by(is_series) {
-        if series.iter().all(|outage| outage.lasted_ns < MIN_OUTAGE_NS) {
-            continue;
-        }
-        let span_ns = series.iter().map(|outage| outage.lasted_ns).sum();
-        let length = format_length(span_ns);
-        let until_ns = series[series.len() - 1].until_ns();
-        let (at_ns, words) = match (series.len(), until_ns < outcome.virtual_ns) {
-            (1, true) => {
-                (until_ns, format!("clients are served again, after an outage of {length}"))
-            }
-            (1, false) => {
-                (series[0].at_ns, format!("no client is served for the last {length} of the run"))
-            }
-            (count, true) => (
-                until_ns,
-                format!(
-                    "clients are served steadily again, after {count} outages of {length} in all"
-                ),
-            ),
-            (count, false) => (
-                series[0].at_ns,
-                format!("{count} outages of {length} in all last until the end of the run"),
-            ),
-        };
-        moments.push(Moment {
-            span_ns: Some(span_ns),
-            ..Moment::new(at_ns, MomentKind::Service, words)
-        });
-    }
-    moments
 }

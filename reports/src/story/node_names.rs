@@ -1,17 +1,20 @@
-//! Names nodes by their kinds, as in `bank-0`.
+//! Names nodes by their kinds, as in `bank-0`. Only this file looks for nodes in texts.
 //!
-//! A sentence of an explanation asks for each name as it is written. The messages, states, notes and logs of the system
-//! under test are never searched for nodes, because `n1` may be a key or a field there.
+//! Stored results and the sentences of checks have nodes only as text. The messages, states, notes and logs of the system under
+//! test never get other names, because `n1` may be a key or a field there.
 
 use super::values::tokens;
-use interregnum_core::{NodeId, NodeSet, ProcessId};
+use interregnum_core::{NodeId, ProcessId};
 use interregnum_sim::cluster::event::EventKind;
 use interregnum_sim::run::outcome::{Outcome, TraceLine, Violation};
-use interregnum_sim::run::stored_text::{Statement, node_number, part_number};
+use interregnum_sim::run::stored_text::{node_number, part_number, with_node_names};
 use interregnum_sim::system::NodeKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+
+/// The fewest consecutive nodes that are written as a range.
+const MIN_RUN_OF_NODES: usize = 5;
 
 /// The names of nodes such as `n2`, if they have kinds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -59,18 +62,6 @@ impl NodeNames {
         self.of_process(&node.to_string()).to_owned()
     }
 
-    /// Returns a set such as `{bank-0, shop-1}`.
-    pub(crate) fn of_set(&self, nodes: NodeSet) -> String {
-        let names = Vec::from_iter(nodes.iter().map(|node| self.of_node(node)));
-        format!("{{{}}}", names.join(", "))
-    }
-
-    /// Adds the host name if it is not the node's name anyway.
-    fn with_host(&self, node: NodeId, host: &str) -> String {
-        let name = self.of_node(node);
-        if name == host { name } else { format!("{name} ({host})") }
-    }
-
     /// Names the nodes in a reason for the verdict on this run.
     #[must_use]
     pub fn in_reason(&self, reason: &str, outcome: &Outcome) -> String {
@@ -84,40 +75,12 @@ impl NodeNames {
 
     /// Returns the sentence of a failure.
     pub(crate) fn describe_failure(&self, violation: &Violation) -> String {
-        match violation.statement() {
-            Statement::Panic { process, message } => {
-                format!("{}: {message}", self.of_process(process))
-            }
-            Statement::Program { node, host, action } => {
-                format!("{} {action}", self.with_host(node, host))
-            }
-            Statement::Assertion { node, host, message } => {
-                format!("on {}, {message}", self.with_host(node, host))
-            }
-            _ => self.translate(violation.sentence()),
-        }
+        violation.describe(&|node| self.of_node(node))
     }
 
-    /// Names the nodes in words that a run gives only as text, such as the sentences of checks and the targets of faults.
-    ///
-    /// Quoted parts stay as they are. So call this before the text is shortened, which may remove a closing quote.
+    /// Names the nodes in a sentence of a check, or in a text of a stored result.
     pub(crate) fn translate(&self, text: &str) -> String {
-        if self.is_empty() {
-            return text.to_owned();
-        }
-        let mut named = String::new();
-        let mut quote = None;
-        let mut is_escaped = false;
-        for token in tokens(text) {
-            match quote {
-                None if token == "\"" || token == "`" => quote = Some(token),
-                Some(open) if open == token && !is_escaped => quote = None,
-                _ => {}
-            }
-            is_escaped = quote == Some("\"") && token == "\\" && !is_escaped;
-            named += if quote.is_none() { self.of_process(token) } else { token };
-        }
-        named
+        with_node_names(text, &|node| self.of_node(node))
     }
 
     /// Says which numbers the nodes have in all other places. Returns `None` without kinds.
@@ -145,13 +108,23 @@ impl Names<'_> {
 
     /// Like [`Self::of_process`], for a process or a client as a trace writes it.
     pub(crate) fn of_actor(self, actor: &str) -> String {
-        let part = part_number(actor).and_then(|part| self.parts.get(usize::from(part)));
-        match node_number(actor).zip(part) {
-            Some((node, part)) if self.parts.len() > 1 => {
-                format!("{}/{part}", self.nodes.of_node(NodeId(node)))
-            }
-            _ => self.nodes.of_process(actor).to_owned(),
+        match node_in(actor).zip(self.part_of(actor)) {
+            Some((node, part)) => format!("{}/{part}", self.nodes.of_node(node)),
+            None => self.nodes.of_process(actor).to_owned(),
         }
+    }
+
+    /// Returns the name of a process on its node, if nodes have several.
+    pub(crate) fn part_of(self, actor: &str) -> Option<&'static str> {
+        let part = self.parts.get(usize::from(part_number(actor)?));
+        part.copied().filter(|_| self.parts.len() > 1)
+    }
+
+    /// Names the process with which the text of an exit begins, as in `p1 ended life 2`.
+    pub(crate) fn with_parts(self, text: &str) -> String {
+        let (part, rest) = text.split_once(' ').unwrap_or((text, ""));
+        self.part_of(&format!("/{part}"))
+            .map_or(text.to_owned(), |name| format!("its {name} {rest}"))
     }
 
     /// Names the processes that a text gives as `n1/p2`.
@@ -177,4 +150,36 @@ impl Names<'_> {
         }
         self.nodes.translate(&words)
     }
+}
+
+/// Returns the node of a process as a trace writes it: `n3` or `n3/p1`.
+pub(crate) fn node_in(process: &str) -> Option<NodeId> {
+    node_number(process).map(NodeId)
+}
+
+/// Writes a long list of consecutive nodes as a range: `n0–n63`.
+pub(crate) fn fold_runs_of_nodes(text: &str) -> String {
+    let tokens = Vec::from_iter(tokens(text));
+    let number = |index: usize| {
+        let token = tokens.get(index).filter(|token| !token.contains('/'))?;
+        node_number(token).map(usize::from)
+    };
+    let mut result = String::new();
+    let mut index = 0;
+    while index < tokens.len() {
+        let mut last = index;
+        while let Some(node) = number(last)
+            && tokens[last + 1..].starts_with(&[",", " "])
+            && number(last + 3) == Some(node + 1)
+        {
+            last += 3;
+        }
+        result += tokens[index];
+        if (last - index) / 3 + 1 >= MIN_RUN_OF_NODES {
+            result = result + "–" + tokens[last];
+            index = last;
+        }
+        index += 1;
+    }
+    result
 }

@@ -1,12 +1,67 @@
-//! Tells the stops, starts and pauses of processes, and follows the condition of each node.
+//! Follows the stops, starts and pauses of processes, and the condition of each node.
 
-use super::node_names::Names;
+use super::fault_kinds::{SEARCHED_FAULTS, ends_processes};
+use super::node_names::NodeNames;
 use super::scene::{Condition, NodeStates};
-use super::{Moment, MomentKind};
-use interregnum_core::{NodeId, ProcessId};
+use interregnum_core::{NodeId, NodeSet, ProcessId};
 use interregnum_sim::cluster::event::CrashCause;
 use interregnum_sim::internal::{Chronicle, Entry};
+use interregnum_sim::run::traced::TracedFault;
 use std::collections::{BTreeMap, BTreeSet};
+
+/// What happens to a process, unless the system itself does it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum ChangeKind {
+    Restart,
+    Resumption,
+    Pause,
+    Crash,
+    PowerLoss,
+    Reset,
+    Halt(&'static str),
+    SwitchOff,
+}
+
+impl ChangeKind {
+    /// Returns the verb in the singular and in the plural.
+    pub(super) const fn verbs(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Restart => ("restarts", "restart"),
+            Self::Resumption => ("resumes", "resume"),
+            Self::Pause => ("is paused", "are paused"),
+            Self::Crash => ("crashes", "crash"),
+            Self::PowerLoss => ("loses power", "lose power"),
+            Self::Reset => ("is reset by its watchdog", "are reset by their watchdogs"),
+            Self::Halt(_) => ("halts", "halt"),
+            Self::SwitchOff => ("is switched off", "are switched off"),
+        }
+    }
+
+    pub(super) const fn reason(self) -> Option<&'static str> {
+        if let Self::Halt(reason) = self { Some(reason) } else { None }
+    }
+
+    pub(super) const fn is_repair(self) -> bool {
+        matches!(self, Self::Restart | Self::Resumption)
+    }
+
+    pub(super) const fn is_stop(self) -> bool {
+        !self.is_repair() && !matches!(self, Self::Pause)
+    }
+}
+
+/// The same change of some processes at one instant.
+pub(super) struct ProcessChange<'c> {
+    pub(super) at_ns: u64,
+    pub(super) kind: ChangeKind,
+    pub(super) nodes: NodeSet,
+    /// The processes of those nodes on which others have not changed.
+    pub(super) single_processes: Vec<ProcessId>,
+    pub(super) fault: Option<&'c TracedFault>,
+    /// The processes that are still stopped or paused, and the times at which that has ended for the others.
+    pub(super) remaining: Vec<ProcessId>,
+    pub(super) ends: BTreeSet<u64>,
+}
 
 /// The processes of one node. One that the system itself has stopped is in none of the sets.
 #[derive(Default)]
@@ -14,65 +69,60 @@ struct Processes {
     running: BTreeSet<ProcessId>,
     paused: BTreeSet<ProcessId>,
     stopped: BTreeSet<ProcessId>,
-}
-
-/// What happens to a process. Both forms of the verb are given.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-struct Change {
-    kind: MomentKind,
-    singular: String,
-    plural: String,
-}
-
-impl Change {
-    fn new(kind: MomentKind, singular: &str, plural: &str) -> Option<Self> {
-        Some(Self { kind, singular: singular.to_owned(), plural: plural.to_owned() })
-    }
+    /// The indices of the changes that may still last on this node.
+    open_changes: Vec<usize>,
 }
 
 impl Processes {
-    /// Returns `None` for a change that the system itself makes.
-    fn apply(&mut self, process: ProcessId, entry: &Entry) -> Option<Change> {
-        use MomentKind::{Fault, Repair};
+    fn apply(&mut self, process: ProcessId, entry: &Entry) -> Option<ChangeKind> {
         match entry {
             Entry::Started(_) => {
-                let was_stopped = self.stopped.remove(&process);
+                let was_stopped = self.stopped.contains(&process);
+                if self.running.is_empty() {
+                    // From now on, it is up to the system to start the other processes.
+                    self.stopped.clear();
+                }
+                self.stopped.remove(&process);
                 self.running.insert(process);
-                was_stopped.then(|| Change::new(Repair, "restarts", "restart"))?
+                was_stopped.then_some(ChangeKind::Restart)
             }
             Entry::Paused(_) => {
                 self.paused.insert(process);
-                Change::new(Fault, "is paused", "are paused")
+                Some(ChangeKind::Pause)
             }
             Entry::Resumed(_) => {
                 self.paused.remove(&process);
-                Change::new(Repair, "resumes", "resume")
+                Some(ChangeKind::Resumption)
             }
             _ => {
                 self.running.remove(&process);
                 self.paused.remove(&process);
-                let change = match entry {
-                    Entry::Stopped(_, CrashCause::Killed) => None,
-                    Entry::Stopped(_, CrashCause::Power) => {
-                        Change::new(Fault, "loses power", "lose power")
-                    }
-                    Entry::Stopped(_, CrashCause::Watchdog) => Change::new(
-                        Fault,
-                        "is reset by its watchdog",
-                        "are reset by their watchdogs",
-                    ),
-                    Entry::Halted(_, why) => {
-                        Change::new(Fault, &format!("halts: {why}"), &format!("halt: {why}"))
-                    }
-                    Entry::SwitchedOff(_) => {
-                        Change::new(Fault, "is switched off", "are switched off")
-                    }
-                    _ => Change::new(Fault, "crashes", "crash"),
-                }?;
+                let kind = match entry {
+                    Entry::Stopped(_, CrashCause::Killed) => return None,
+                    Entry::Stopped(_, CrashCause::Power) => ChangeKind::PowerLoss,
+                    Entry::Stopped(_, CrashCause::Watchdog) => ChangeKind::Reset,
+                    Entry::Halted(_, reason) => ChangeKind::Halt(reason),
+                    Entry::SwitchedOff(_) => ChangeKind::SwitchOff,
+                    _ => ChangeKind::Crash,
+                };
                 self.stopped.insert(process);
-                Some(change)
+                Some(kind)
             }
         }
+    }
+
+    /// Ends the stops and pauses that no longer last on this node.
+    fn end_changes(&mut self, node: NodeId, at_ns: u64, changes: &mut [ProcessChange<'_>]) {
+        self.open_changes.retain(|index| {
+            let change = &mut changes[*index];
+            let lasting = if change.kind.is_stop() { &self.stopped } else { &self.paused };
+            let count = change.remaining.len();
+            change.remaining.retain(|process| process.node != node || lasting.contains(process));
+            if change.remaining.len() < count {
+                change.ends.insert(at_ns);
+            }
+            change.remaining.iter().any(|process| process.node == node)
+        });
     }
 
     fn condition(&self) -> Condition {
@@ -88,81 +138,79 @@ impl Processes {
     }
 }
 
-/// Returns the moments of processes, and the history of each node.
-pub(super) fn follow(chronicle: &Chronicle, names: Names<'_>) -> (Vec<Moment>, Vec<NodeStates>) {
+/// Returns the changes of processes until `end_ns`, and the history of each node.
+pub(super) fn follow<'c>(
+    chronicle: &'c Chronicle,
+    names: &NodeNames,
+    end_ns: u64,
+) -> (Vec<ProcessChange<'c>>, Vec<NodeStates>) {
     let mut histories = BTreeMap::new();
     for node in chronicle.nodes.iter() {
-        histories.insert(node, NodeStates::new(node, names.nodes.of_node(node)));
+        histories.insert(node, NodeStates::new(node, names.of_node(node)));
     }
     let mut nodes = BTreeMap::<NodeId, Processes>::new();
-    let mut moments = Vec::<Moment>::new();
-    // The subjects of each fault that is still whole, and the index of its moment.
-    let mut faults = Vec::<(Vec<String>, usize)>::new();
-    let entries = Vec::from_iter(&chronicle.entries);
-    for simultaneous in entries.chunk_by(|one, next| one.0 == next.0) {
-        let at_ns = simultaneous[0].0;
-        let mut changes = Vec::<(Change, Vec<ProcessId>)>::new();
-        let mut restarted_nodes = BTreeSet::new();
-        for (_, entry) in simultaneous {
-            if let Entry::Described(node, words) = entry
-                && let Some(history) = histories.get_mut(node)
-            {
-                history.descriptions.push((at_ns, words.clone()));
-            }
-            let Some(process) = process_of(entry) else { continue };
-            let processes = nodes.entry(process.node).or_default();
-            if processes.condition() == Condition::Down && matches!(entry, Entry::Started(_)) {
-                restarted_nodes.insert(process.node);
-            }
-            let Some(change) = processes.apply(process, entry) else { continue };
-            match changes.iter_mut().find(|(known, _)| *known == change) {
-                Some((_, changed)) => changed.push(process),
-                None => changes.push((change, vec![process])),
-            }
+    let mut changes = Vec::<ProcessChange<'_>>::new();
+    for &(at_ns, ref entry) in chronicle.entries.iter().take_while(|(at_ns, _)| *at_ns <= end_ns) {
+        if let Entry::Described(node, words) = entry
+            && let Some(history) = histories.get_mut(node)
+        {
+            history.descriptions.push((at_ns, words.clone()));
         }
-        // From now on, it is up to the system to start the other processes of such a node.
-        for node in &restarted_nodes {
-            nodes.entry(*node).or_default().stopped.clear();
+        let Some(process) = process_of(entry) else { continue };
+        let node = process.node;
+        let processes = nodes.entry(node).or_default();
+        let kind = processes.apply(process, entry);
+        processes.end_changes(node, at_ns, &mut changes);
+        if let Some(history) = histories.get_mut(&node) {
+            history.set_condition(at_ns, processes.condition());
         }
-        for (change, changed) in changes {
-            let mut subjects = Vec::new();
-            for process in &changed {
-                let mut others = nodes[&process.node].running.iter();
-                let is_whole_node = restarted_nodes.contains(&process.node)
-                    || others.all(|other| changed.contains(other));
-                let subject = if is_whole_node {
-                    names.nodes.of_node(process.node)
-                } else {
-                    names.of_process(*process)
-                };
-                if !subjects.contains(&subject) {
-                    subjects.push(subject);
-                }
-            }
-            for (hit, index) in
-                faults.extract_if(.., |(hit, _)| hit.iter().any(|it| subjects.contains(it)))
-            {
-                if change.kind == MomentKind::Repair && hit.iter().all(|it| subjects.contains(it)) {
-                    moments[index].until_ns = Some(at_ns);
-                }
-            }
-            if change.kind == MomentKind::Fault {
-                faults.push((subjects.clone(), moments.len()));
-            }
-            let verb = if subjects.len() == 1 { change.singular } else { change.plural };
-            moments.push(Moment::new(
+        let Some(kind) = kind else { continue };
+        let first_of_now = changes.partition_point(|change| change.at_ns < at_ns);
+        let fault = fault_of(&chronicle.faults, (at_ns, node), kind);
+        let number = |fault: Option<&TracedFault>| fault.map(|traced| traced.number);
+        let is_same = |it: &ProcessChange<'_>| it.kind == kind && number(it.fault) == number(fault);
+        let known = (first_of_now..changes.len()).rfind(|index| is_same(&changes[*index]));
+        let index = known.unwrap_or(changes.len());
+        if known.is_none() {
+            changes.push(ProcessChange {
                 at_ns,
-                change.kind,
-                format!("{} {verb}", subjects.join(", ")),
-            ));
+                kind,
+                nodes: NodeSet::EMPTY,
+                single_processes: Vec::new(),
+                fault,
+                remaining: Vec::new(),
+                ends: BTreeSet::new(),
+            });
         }
-        for process in simultaneous.iter().filter_map(|(_, entry)| process_of(entry)) {
-            if let Some(history) = histories.get_mut(&process.node) {
-                history.set_condition(at_ns, nodes[&process.node].condition());
-            }
+        let change = &mut changes[index];
+        change.nodes.insert(node);
+        change.single_processes.push(process);
+        if processes.running.iter().all(|other| change.single_processes.contains(other)) {
+            change.single_processes.retain(|other| other.node != node);
+        }
+        if !kind.is_repair() {
+            change.remaining.push(process);
+            processes.open_changes.push(index);
         }
     }
-    (moments, histories.into_values().collect())
+    (changes, histories.into_values().collect())
+}
+
+fn fault_of(
+    faults: &[TracedFault],
+    (at_ns, node): (u64, NodeId),
+    kind: ChangeKind,
+) -> Option<&TracedFault> {
+    let count = faults.partition_point(|traced| traced.at_ns <= at_ns);
+    faults[..count].iter().rev().take(SEARCHED_FAULTS).find(|traced| {
+        let fits = match kind {
+            ChangeKind::Crash | ChangeKind::PowerLoss => ends_processes(traced),
+            ChangeKind::Pause => traced.fault.pause.is_some(),
+            _ => false,
+        };
+        let is_active = traced.ended_at_ns.is_none_or(|ended_ns| ended_ns >= at_ns);
+        fits && is_active && traced.has_effect && traced.nodes.contains(node)
+    })
 }
 
 const fn process_of(entry: &Entry) -> Option<ProcessId> {

@@ -1,11 +1,14 @@
 //! The state of the cluster at each time of a story: which nodes run, who has which role, and which links are cut.
 
 use super::Story;
+use super::fault_kinds::is_instant;
+use super::words::calm_began_ns;
 use interregnum_core::{NodeId, NodeSet};
 use interregnum_sim::check::{HolderTerm, RoleLane};
 use interregnum_sim::internal::{Chronicle, Entry};
 use interregnum_sim::run::outcome::Outcome;
-use interregnum_sim::run::stored_text::node_number;
+use interregnum_sim::run::traced::TracedFault;
+use interregnum_sim::scenario::ChaosKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -15,6 +18,8 @@ pub(crate) const MAX_NODES: usize = 8;
 const MAX_STOPPED_NODES: usize = 5;
 /// If a failure names more nodes, they get no precedence, because they would crowd out those that faults have hit.
 const MAX_INVOLVED_NODES: usize = 3;
+/// The most periods of [`other_periods`]. A time line has no room for more.
+const MAX_PERIODS: u64 = 500;
 
 /// The condition of a node.
 #[derive(
@@ -62,6 +67,8 @@ impl NodeStates {
     }
 
     pub(super) fn set_condition(&mut self, at_ns: u64, condition: Condition) {
+        // A condition that lasts no time is no part of the picture.
+        self.conditions.pop_if(|(from_ns, _)| *from_ns == at_ns);
         if self.condition_at(at_ns) != condition {
             self.conditions.push((at_ns, condition));
         }
@@ -84,15 +91,10 @@ fn latest<T>(changes: &[(u64, T)], at_ns: u64) -> Option<&T> {
     changes[..count].last().map(|(_, value)| value)
 }
 
-/// Returns the node of a term's holder, if that is a process.
-pub(crate) fn node_of(term: &HolderTerm) -> Option<u8> {
-    node_number(term.holder_and_detail().0)
-}
-
 /// Returns the lanes in which the role has moved to another node first.
 pub(crate) fn moved_first<'l>(lanes: &[&'l RoleLane]) -> Vec<&'l RoleLane> {
     let stays =
-        |lane: &&RoleLane| lane.terms.windows(2).all(|pair| node_of(&pair[0]) == node_of(&pair[1]));
+        |lane: &&RoleLane| lane.terms.windows(2).all(|pair| pair[0].node() == pair[1].node());
     let mut lanes = lanes.to_vec();
     lanes.sort_by_key(stays);
     lanes
@@ -107,7 +109,7 @@ pub(super) fn most_eventful(
 ) -> Vec<NodeStates> {
     let mut successors = NodeSet::EMPTY;
     for pair in lanes.iter().flat_map(|lane| lane.terms.windows(2)) {
-        if let Some(node) = node_of(&pair[1]).filter(|node| node_of(&pair[0]) != Some(*node)) {
+        if let Some(node) = pair[1].node().filter(|node| pair[0].node() != Some(*node)) {
             successors.insert(NodeId(node));
         }
     }
@@ -139,6 +141,27 @@ pub(super) fn link_changes(chronicle: &Chronicle, nodes: &[NodeStates]) -> Vec<L
     changes
 }
 
+/// Returns the times in which those of the faults last that neither stop a process nor cut a link.
+pub(super) fn other_periods(outcome: &Outcome, faults: &[&TracedFault]) -> Vec<(u64, u64)> {
+    let calm_ns = calm_began_ns(outcome).unwrap_or(outcome.virtual_ns);
+    let mut periods = Vec::<(u64, u64)>::new();
+    for traced in faults {
+        let kind = traced.fault.chaos_kind();
+        if traced.change.is_some() || kind.is_some_and(ChaosKind::disconnects_nodes) {
+            continue;
+        }
+        let end =
+            if is_instant(traced) { traced.at_ns } else { traced.ended_at_ns.unwrap_or(calm_ns) };
+        match periods.last_mut() {
+            Some((_, last_end)) if traced.at_ns <= *last_end + outcome.virtual_ns / MAX_PERIODS => {
+                *last_end = end.max(*last_end);
+            }
+            _ => periods.push((traced.at_ns, end)),
+        }
+    }
+    periods
+}
+
 impl Story {
     pub(crate) fn cut_links_at(&self, at_ns: u64) -> &[(u8, u8)] {
         latest(&self.links, at_ns).map_or(&[], Vec::as_slice)
@@ -161,8 +184,7 @@ impl Story {
         let has_descriptions = self.nodes.iter().any(|history| !history.descriptions.is_empty());
         let mut roles = Vec::new();
         for lane in self.lanes(outcome) {
-            let is_held =
-                |term: &HolderTerm| is_held_at(term, at_ns) && node_of(term) == Some(node);
+            let is_held = |term: &HolderTerm| is_held_at(term, at_ns) && term.node() == Some(node);
             if (lane.has_leaders() || !has_descriptions) && lane.terms.iter().any(is_held) {
                 roles.push(&*lane.name);
             }

@@ -1,8 +1,8 @@
 //! Makes the `Debug` texts of machines readable, and finds names in them.
 
+use super::node_names::node_in;
 use crate::formatting::{format_length, shortened};
 use interregnum_core::{LocalTime, Span};
-use interregnum_sim::run::stored_text::node_number;
 use interregnum_sim::scenario::Duration;
 use std::collections::BTreeSet;
 
@@ -14,8 +14,6 @@ const MAX_READ_CHARS: usize = 20_000;
 const MAX_WORDS: usize = 400;
 /// A reading of a clock that is farther from the present comes from another node, or from before a power failure.
 const MAX_CLOCK_DISTANCE: Span = Span::secs(3_600);
-/// The fewest consecutive nodes that are written as a range.
-const MIN_RUN_OF_NODES: usize = 5;
 
 /// Splits a text into words and the single characters between them.
 pub(crate) fn tokens(text: &str) -> impl Iterator<Item = &str> {
@@ -45,11 +43,15 @@ pub(crate) fn names_in(text: &str) -> impl Iterator<Item = String> {
         }
         let label = std::mem::take(&mut label);
         let token = short_number(token);
-        let is_node = node_number(&token).is_some();
         match token.parse::<u64>() {
             Ok(..1000) if label == "client" => None,
             Ok(..1000) if !label.is_empty() => Some(format!("{label} {token}")),
-            _ if is_node || token.contains('#') || split_time(&token).is_some() => None,
+            _ if node_in(&token).is_some()
+                || token.contains('#')
+                || split_time(&token).is_some() =>
+            {
+                None
+            }
             _ => Some(token),
         }
     })
@@ -218,33 +220,6 @@ pub(crate) fn without_obvious_labels(text: &str) -> String {
     result
 }
 
-/// Writes a long list of consecutive nodes as a range: `n0 to n63`.
-pub(crate) fn fold_runs_of_nodes(text: &str) -> String {
-    let tokens = Vec::from_iter(tokens(text));
-    let number = |index: usize| {
-        let token = tokens.get(index).filter(|token| !token.contains('/'))?;
-        node_number(token).map(usize::from)
-    };
-    let mut result = String::new();
-    let mut index = 0;
-    while index < tokens.len() {
-        let mut last = index;
-        while let Some(node) = number(last)
-            && tokens[last + 1..].starts_with(&[",", " "])
-            && number(last + 3) == Some(node + 1)
-        {
-            last += 3;
-        }
-        result += tokens[index];
-        if (last - index) / 3 + 1 >= MIN_RUN_OF_NODES {
-            result = result + " to " + tokens[last];
-            index = last;
-        }
-        index += 1;
-    }
-    result
-}
-
 /// Returns the names of the types and variants in a value, such as `Accept`.
 pub(crate) fn variants(text: &str) -> impl Iterator<Item = &str> {
     tokens(text).filter(|word| word.starts_with(char::is_uppercase))
@@ -351,7 +326,10 @@ mod tests {
     #[test]
     fn lists_of_nodes_and_labels_are_shortened() {
         let nodes = "{n0, n1, n2, n3, n4, n6, n7} and n8, n9/p1";
-        assert_eq!(fold_runs_of_nodes(nodes), "{n0 to n4, n6, n7} and n8, n9/p1");
+        assert_eq!(
+            crate::story::node_names::fold_runs_of_nodes(nodes),
+            "{n0–n4, n6, n7} and n8, n9/p1"
+        );
         let message = "Accept {ballot: b1.n3, slot: s1, chosen_upto: s0, size: 3}";
         assert_eq!(without_obvious_labels(message), "Accept {b1.n3, s1, chosen_upto: s0, size: 3}");
     }

@@ -14,7 +14,7 @@ use interregnum_sim::run::stored_text::KNOWN_FAILURE;
 pub(crate) fn of_scenario(summary: &ScenarioSummary) -> [Section; 3] {
     let [invariants, liveness] = properties(own_first(summary).into_iter());
     let kinds = summary.faults.iter().map(|(kind, sum)| (&**kind, *sum));
-    [invariants, liveness, faults(kinds).with_notes(untested(summary, usize::MAX))]
+    [invariants, liveness, faults(kinds).with_notes(untested(summary, false))]
 }
 
 /// Returns the system's own properties, and then those of its lower layers.
@@ -25,27 +25,42 @@ fn own_first(summary: &ScenarioSummary) -> Vec<&PropertyOutcome> {
     all
 }
 
-/// Returns the sentences about what the runs have not tested. If more than `max_named` properties were not exercised, only their
-/// ids are given.
-pub(crate) fn untested(summary: &ScenarioSummary, max_named: usize) -> Vec<Text> {
-    let mut idle = own_first(summary);
-    idle.retain(|property| property.verdict == Finding::NotExercised);
-    let mut items = Vec::new();
-    for PropertyOutcome { id, name, .. } in &idle {
-        let has_name = idle.len() <= max_named && id != name;
-        items.push(if has_name { format!("{id} ({name})") } else { id.clone() });
+/// Returns the sentences about what the runs have not tested. In brief, properties have no ids, and many are only counted by the
+/// verdict.
+pub(crate) fn untested(summary: &ScenarioSummary, is_brief: bool) -> Vec<Text> {
+    const MAX_BRIEF_NAMES: usize = 2;
+    let names_with = |verdict: Finding| {
+        let mut names = Vec::new();
+        for PropertyOutcome { id, name, .. } in
+            own_first(summary).iter().filter(|it| it.verdict == verdict)
+        {
+            names.push(if is_brief {
+                format!("`{name}`")
+            } else if id == name {
+                id.clone()
+            } else {
+                format!("{id} ({name})")
+            });
+        }
+        names
+    };
+    let mut items = names_with(Finding::NotExercised);
+    if is_brief && items.len() > MAX_BRIEF_NAMES {
+        items.clear();
     }
     for (kind, _) in summary.faults.iter().filter(|(_, sum)| sum.offered > 0 && sum.bit == 0) {
         items.push(format!("fault {kind} (had no effect)"));
     }
     let mut notes = Vec::from_iter(listed(Tone::Untested, "Not exercised", items.into_iter()));
-    let mut unjudged = own_first(summary);
-    unjudged.retain(|property| property.verdict == Finding::NotJudged);
-    let ids = unjudged.into_iter().map(|property| property.id.clone());
+    let mut unjudged = names_with(Finding::NotJudged);
+    if is_brief && unjudged.len() > MAX_BRIEF_NAMES {
+        let others = format!("and {} more", unjudged.len() - 1);
+        unjudged.splice(1.., [others]);
+    }
     notes.extend(listed(
         Tone::Untested,
         &format!("Not judged, because {}", why_not_judged(summary)),
-        ids,
+        unjudged.into_iter(),
     ));
     for line in summary.caveat_lines() {
         notes.push(Text::toned(Tone::Doubtful, format!("Not fully judged: {line}")));

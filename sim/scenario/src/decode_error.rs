@@ -74,8 +74,8 @@ impl de::Error for DecodeError {
             None => plain_words(&expected).to_owned(),
         };
         let message = match length {
-            0 => format!("nothing in it, expected {expected}"),
-            _ => format!("{length} in it, expected {expected}"),
+            0 => format!("found an empty list, expected {expected}"),
+            _ => format!("found a list of {length}, expected {expected}"),
         };
         Self::new(MistakeKind::Other { message, help: None })
     }

@@ -95,9 +95,14 @@ impl<'t> ScenarioReader<'t> {
         let version = self.root_field("version")?.as_number_lit()?;
         let is_other_version = version.value.parse() != Ok(1_u32);
         is_other_version.then(|| {
-            let message = format!("this is a file of format version {}, expected 1", version.value);
-            let help =
-                "run it with the command that it was written for, or rewrite it for version 1";
+            let found = version.value;
+            let (message, help) = if found.parse::<u64>().is_ok() {
+                let help =
+                    "run it with the command that it was written for, or rewrite it for version 1";
+                (format!("this is a file of format version {found}, expected 1"), help)
+            } else {
+                (format!("found `{found}`, expected a whole number"), "write `\"version\": 1`")
+            };
             let mistake =
                 self.document.mistake_at(version.range.start, byte_range(&version.range), message);
             mistake.with_help(Some(help.to_owned()))

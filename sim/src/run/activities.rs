@@ -56,9 +56,8 @@ const fn announced_line(activity: &Activity) -> Option<EventKind> {
         Activity::Writes { .. } => Some(EventKind::Sent),
         Activity::File { operation: FileActivity::Read { .. } | FileActivity::Sync, .. } => None,
         Activity::File { .. } => Some(EventKind::Written),
-        Activity::Prints(_) | Activity::Undergoes(_) | Activity::ChangesRole { .. } => {
-            Some(EventKind::Fact)
-        }
+        Activity::Prints(_) | Activity::ChangesRole { .. } => Some(EventKind::Fact),
+        Activity::Exits(_) | Activity::Undergoes(_) => Some(EventKind::Fact),
         _ => None,
     }
 }

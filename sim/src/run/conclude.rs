@@ -18,6 +18,7 @@ use crate::cluster::clock::TrueTime;
 use crate::run::outcome::{Caveat, Observed, Outcome, PropertyOutcome, Violation};
 use crate::run::traced::TracedFault;
 use crate::scenario::{ChaosKind, ExpectedResult, Members, Mistake, join_mistakes};
+use crate::system::NodeKind;
 use crate::system::{EndOfClaims, System};
 use interregnum_core::{FingerprintHasher, Machine, Span};
 use std::collections::BTreeMap;
@@ -55,7 +56,7 @@ impl<S: System> Run<'_, S> {
             *slot.lock().unwrap_or_else(PoisonError::into_inner) = Some(chronicle);
         }
         let mut notes = self.programs.exemption_notes();
-        notes.extend(known.as_ref().map(describe_known));
+        notes.extend(known.as_ref().map(|known| describe_known(&self.sentence_of(known))));
         seen.remarks.extend(notes.into_iter().map(Remark::Note));
         let mut outcome = self.view().outcome(observed, seen);
         for (pattern, is_matched) in known_failures {
@@ -75,10 +76,16 @@ impl<S: System> Run<'_, S> {
     fn match_known_failures(&self) -> (Vec<(String, bool)>, Option<Violation>) {
         let failure = self.timeline.observers.failure.clone();
         let violation = failure.map(|(failure, at)| describe_violation(failure, at, 0));
-        let message = violation.as_ref().map(message_of);
+        let message = violation.as_ref().map(|it| message_of(it, &self.sentence_of(it)));
         let patterns = self.programs.match_known_failures(message.as_deref());
         let known = violation.filter(|_| patterns.iter().any(|(_, is_matched)| *is_matched));
         (patterns, known)
+    }
+
+    /// Returns the sentence of a failure with the names that reports give to the nodes.
+    fn sentence_of(&self, violation: &Violation) -> String {
+        let hosts = BTreeMap::from_iter(NodeKind::host_names(&self.view().system.node_kinds()));
+        violation.describe(&|node| hosts.get(&node).cloned().unwrap_or_else(|| node.to_string()))
     }
 
     /// Returns the result of a run. A limit that ends it early does not hide a failure that was held back.
@@ -90,8 +97,8 @@ impl<S: System> Run<'_, S> {
 }
 
 /// Returns the text that a pattern of known failures sees. An earlier line of a program says nothing about its failure.
-fn message_of(violation: &Violation) -> String {
-    let mut message = format!("{}: {}", violation.invariant, violation.sentence());
+fn message_of(violation: &Violation, sentence: &str) -> String {
+    let mut message = format!("{}: {sentence}", violation.invariant);
     for line in violation.last_lines() {
         if let Some((at, _, text)) = line.parts()
             && (at + Span::secs(1)).as_nanos() >= violation.at_ns
@@ -103,8 +110,8 @@ fn message_of(violation: &Violation) -> String {
 }
 
 /// The note shows if a pattern has matched more than the user wanted. It has no numbers, so that similar notes count as one.
-fn describe_known(violation: &Violation) -> String {
-    let sentence = violation.sentence().split("; ").next().unwrap_or_default();
+fn describe_known(sentence: &str) -> String {
+    let sentence = sentence.split("; ").next().unwrap_or_default();
     let words =
         sentence.split(' ').map(|word| if word.starts_with(char::is_numeric) { "…" } else { word });
     format!("this failure is known: {}", Vec::from_iter(words).join(" "))
@@ -200,7 +207,7 @@ impl RunView<'_> {
     }
 
     fn begun_faults(&self) -> Vec<TracedFault> {
-        self.fault_report(&|affected| self.describe(affected)).begun()
+        self.fault_report(&|affected| self.describe(affected)).begun(self)
     }
 
     fn fault_report<'r>(

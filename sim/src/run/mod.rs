@@ -42,7 +42,7 @@ pub(crate) mod staging;
 #[doc(hidden)]
 pub mod stored_text;
 pub(crate) mod survey;
-mod timeline;
+pub(crate) mod timeline;
 pub mod trace;
 pub mod traced;
 pub(crate) mod trials;

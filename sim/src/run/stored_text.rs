@@ -5,9 +5,10 @@
 
 mod violation;
 
-pub use violation::{QuotedLine, Statement};
+pub use violation::{QuotedLine, Statement, with_node_names};
 
-use super::outcome::{Caveat, Outcome, PropertyOutcome, TraceLine, Violation};
+use super::latency::Outage;
+use super::outcome::{Caveat, Observed, Outcome, PropertyOutcome, TraceLine, Violation};
 use super::traced::{Detail, TracedEvent};
 use crate::check::assertions::SOMETIMES;
 use crate::check::transactions::CycleEdge;
@@ -73,6 +74,15 @@ impl Violation {
 }
 
 impl Outcome {
+    /// If the run has stalled, returns the outage that lasts until its failure.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn last_outage(&self) -> Option<Outage> {
+        let violation = self.violation.as_ref().filter(|_| self.observed == Observed::Stalled)?;
+        let mut outages = self.latency.outages.iter().copied();
+        outages.find(|outage| (outage.at_ns..=outage.until_ns()).contains(&violation.at_ns))
+    }
+
     /// Returns the cycle of transactions that has failed the run. It is empty for other runs.
     #[doc(hidden)]
     #[must_use]
@@ -86,6 +96,13 @@ impl HolderTerm {
     #[must_use]
     pub fn short_name(&self) -> &str {
         self.who.rsplit(", ").next().unwrap_or_default()
+    }
+
+    /// Returns the node of the holder, if that is a process.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn node(&self) -> Option<u8> {
+        node_number(self.holder_and_detail().0)
     }
 
     /// Returns the holder, and the detail that distinguishes this term: `n1/p2` and `e7` for `n1/p2, e7`.
@@ -329,7 +346,9 @@ impl Curve {
 
 impl TraceLine {
     /// Returns the number of the node: 3 for the process `n3/p1`.
-    pub(crate) fn node(&self) -> Option<u8> {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn node(&self) -> Option<u8> {
         node_number(self.process.as_ref()?)
     }
 

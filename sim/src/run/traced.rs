@@ -2,10 +2,11 @@
 
 use super::LostChange;
 use super::outcome::TraceLine;
-use crate::cluster::event::{CrashCause, DiskResult, DropCause, EventKind};
+use super::timeline::LinkEnds;
+use crate::cluster::event::{Client, CrashCause, DiskResult, DropCause, EventKind};
 use crate::scenario::{Fault, MemberChange};
 use crate::system::Wording;
-use interregnum_core::{Activity, CallId, LocalTime, NodeId, NodeSet};
+use interregnum_core::{Activity, CallId, LocalTime, NodeId, NodeSet, ProcessId};
 use std::ops::{Deref, Range};
 
 pub use interregnum_files::{Level, Loss, Rule};
@@ -130,6 +131,45 @@ pub struct TracedFault {
     pub whom: String,
     /// False if the run would have been the same without it.
     pub has_effect: bool,
+    /// Its number in the plan. A reduced scenario has that number as the fault's `dice`.
+    #[doc(hidden)]
+    pub number: u32,
+    /// The processes that it hit, of the nodes whose other processes it spared.
+    #[doc(hidden)]
+    pub single_processes: Vec<ProcessId>,
+    /// The clients that it hit.
+    #[doc(hidden)]
+    pub clients: Vec<Client>,
+    /// The links that it cut.
+    #[doc(hidden)]
+    pub cuts: Vec<Cut>,
+}
+
+/// The cut links between two sides. If the sides are equal, all links among their nodes are cut.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct Cut {
+    /// The senders.
+    pub from: LinkEnds,
+    /// The receivers.
+    pub to: LinkEnds,
+    /// True if the other direction is cut too.
+    pub is_two_way: bool,
+}
+
+impl Cut {
+    /// Returns words such as `between n2 and n0, n1`.
+    #[must_use]
+    pub fn describe(&self, name_of: &dyn Fn(&LinkEnds) -> String) -> String {
+        let (from, to) = (name_of(&self.from), name_of(&self.to));
+        if self.from == self.to {
+            format!("among {from}")
+        } else if self.is_two_way {
+            format!("between {from} and {to}")
+        } else {
+            format!("from {from} to {to}")
+        }
+    }
 }
 
 /// A power failure of a node that runs a real program.

@@ -171,15 +171,17 @@ pub(super) fn store_true_failure(
 }
 
 /// Adds the events of the run to a stored finding. If a signal interrupts this, [`complete_finding`] repeats it later.
+/// Returns the run with its explanation.
 pub(super) fn record_events(
     (plan, status): (&CampaignPlan<'_>, &CampaignStatus),
     loaded: &LoadedScenario,
     mut finding_file: FindingFile,
-) -> Result<(), String> {
+) -> Result<(KeptRun, Explanation), String> {
     let mut investigation = status.investigation(plan.program, &loaded.scenario)?;
     investigation.records = true;
     let explanation = investigation.investigate(&mut finding_file.run).explanation;
-    write_finding(plan, &finding_file, Some(&explanation))
+    write_finding(plan, &finding_file, Some(&explanation))?;
+    Ok((finding_file.run, explanation))
 }
 
 /// Completes a stored finding after an interrupt or a crash. Returns false if its run had to be repeated, so that the

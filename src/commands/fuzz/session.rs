@@ -17,7 +17,7 @@ use crate::io::Io;
 use crate::signals::is_interrupted;
 use interregnum_reports::fuzz::{CampaignResults, FindingFile, FurtherFinding, Smallest};
 use interregnum_reports::internal::RETRY_FILE;
-use interregnum_reports::{KeptRun, RunRecord};
+use interregnum_reports::{KeptRun, RunRecord, terminal};
 use interregnum_sim::campaign::fuzz::{FuzzCampaign, JudgedRun, PlannedRun, ScenarioProgress};
 use interregnum_sim::campaign::signature::Signature;
 use interregnum_sim::campaign::{Campaign, RepeatedRuns, Seeds, SimulatorFailure};
@@ -329,7 +329,16 @@ impl<'s> CampaignSession<'s> {
         self.status
             .line
             .suspend(|| self.io.print_failure(&finding.id, &finding.what, &finding.replay));
-        findings::record_events((self.plan, &self.status), loaded, finding_file)?;
+        let (run, explanation) =
+            findings::record_events((self.plan, &self.status), loaded, finding_file)?;
+        // The reduction of real programs comes after the campaign, and may take minutes.
+        let system = self.plan.program.registry.find(&loaded.scenario.system);
+        if system.is_some_and(|system| system.profile().saves_evidence)
+            && !self.plan.args.output.quiet
+        {
+            let text = terminal::explanation(self.io.stderr_style(), &run, &explanation);
+            self.status.line.suspend(|| self.io.print_note(&text));
+        }
         Ok(true)
     }
 

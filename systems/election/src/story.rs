@@ -9,6 +9,8 @@ use interregnum_sim::prelude::*;
 #[derive(Default)]
 pub(crate) struct Fencing {
     last_refused_period: u64,
+    /// The node of the last accepted act. A late act of its own previous period is routine.
+    last_actor: Option<NodeId>,
 }
 
 impl<D: DecreeService> Storyteller<Process<D>> for Fencing {
@@ -18,10 +20,11 @@ impl<D: DecreeService> Storyteller<Process<D>> for Fencing {
         _: View<'_, Process<D>>,
         moments: &mut Moments,
     ) {
-        if let Event::Sent { to, message: Layers::Upper(message), .. } = event
-            && let Message::Acted { period, accepted: false, .. } = *message
-            && period > self.last_refused_period
-        {
+        let Event::Sent { to, message: Layers::Upper(message), .. } = event else { return };
+        let Message::Acted { period, accepted, .. } = *message else { return };
+        if accepted {
+            self.last_actor = Some(to.node);
+        } else if period > self.last_refused_period && self.last_actor != Some(to.node) {
             self.last_refused_period = period;
             moments.tell(format!("the resource refuses an act of {} in period {period}", to.node));
         }

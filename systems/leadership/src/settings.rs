@@ -140,7 +140,8 @@ impl LeadershipSettings {
             "the log may have no leader for {log_election_bound}, so a healthy node can lose a session of {}",
             terms.session
         );
-        let help = format!("make it longer than {}", terms.rate.shortest_grant(min_renewal_time));
+        let shortest_ns = terms.rate.shortest_grant(min_renewal_time).as_nanos();
+        let help = format!("make it longer than {}", Span::millis(shortest_ns.div_ceil(1_000_000)));
         Some(Mistake::new("settings.session", message).with_help(help))
     }
 

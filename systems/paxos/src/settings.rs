@@ -215,7 +215,8 @@ impl PaxosSettings {
             let message = format!(
                 "a round of {min} may end before a message and its answer arrive, which can take {round_trip}"
             );
-            let shortest_allowed = round_trip.mul_div_ceil(fast_clock, 1_000_000);
+            let shortest_ns = round_trip.mul_div_ceil(fast_clock, 1_000_000).as_nanos();
+            let shortest_allowed = Span::millis(shortest_ns.div_ceil(1_000_000));
             let help =
                 format!("make it longer than {shortest_allowed}, or `network.delay.max` shorter");
             mistakes.push(Mistake::new("settings.heartbeat.min", message).with_help(help));

@@ -473,6 +473,6 @@ fn a_stall_names_whom_its_faults_hit_and_what_each_node_repeats() {
     ];
     let message = failure(mute.faults([Fault::loss(Target::client(0), 50), cut]), 0..1, &parts);
     let timer_steps = message.matches("wakes for its timer").count();
-    let repeated_steps = message.matches("its timer fires").count();
+    let repeated_steps = message.matches("wakes for its timer").count();
     assert!(timer_steps + repeated_steps < 10, "{message}");
 }

@@ -1,6 +1,6 @@
 //! The end of a program and of its life: whether it fails the run, when the next life begins, and what that life inherits.
 
-use super::facts::{Action, report};
+use super::facts::{Action, report, report_exit};
 use super::machine::{Phase, Process};
 use super::run::recovery::{Exit, STEADY_TIME};
 use super::run::start_order::Departure;
@@ -87,7 +87,7 @@ impl Process {
             }
             return self.fail(what + &self.kernel.shortfalls.describe_recent(), cx);
         }
-        report(Action::Notable(what), cx);
+        report_exit(what, cx);
         if has_obeyed {
             self.restart_after(MIN_DOWN_TIME, cx);
         } else if has_finished {

@@ -104,6 +104,14 @@ pub(crate) fn report(action: Action, cx: &mut Context<'_, Process>) {
     cx.fact(Fact(action));
 }
 
+/// Like [`report`], for an end of the program that is no failure. A variant of [`Action`] would change all fingerprints.
+pub(crate) fn report_exit(what: String, cx: &mut Context<'_, Process>) {
+    if cx.preview().tells_activities {
+        cx.tell(Activity::Exits(what.clone()));
+    }
+    cx.fact(Fact(Action::Notable(what)));
+}
+
 #[derive(Clone)]
 pub(crate) struct Bytes(pub(crate) Vec<u8>);
 

@@ -2,6 +2,7 @@
 
 use super::lines::{Line, MAX_SHOWN_CHARS, escaped, timestamp, without_colours};
 use interregnum_core::Span;
+use interregnum_sim::internal::Severity;
 use interregnum_sim::run::stored_text::QuotedLine;
 use std::collections::VecDeque;
 
@@ -10,21 +11,6 @@ const SHOWN_LINES: usize = 12;
 const LINES_OF_CAUSE: usize = 8;
 /// The longest time that a program takes to print a dump.
 const DUMP_TIME: Span = Span::secs(2);
-/// The words with which common runtimes, sanitizers and servers begin to report their own end, in lower case.
-const WORDS_OF_CAUSE: [&str; 12] = [
-    "panic",
-    "fatal",
-    "sigsegv",
-    "sigabrt",
-    "assertion",
-    "sanitizer: ",
-    "got signal",
-    "crashed by signal",
-    "segmentation fault",
-    "terminate called",
-    "unhandled exception",
-    "exception in thread",
-];
 
 #[derive(Default)]
 pub(crate) struct LastLines {
@@ -42,7 +28,7 @@ impl LastLines {
             self.cause.clear();
             self.dump_length = 0;
         }
-        if self.dump_length > 0 || names_cause(&line) {
+        if self.dump_length > 0 || Severity::is_fatal(line.text()) {
             self.dump_length += 1;
             if self.cause.len() < LINES_OF_CAUSE {
                 self.cause.push(line.clone());
@@ -65,11 +51,6 @@ impl LastLines {
         quoted.extend(self.latest.range(LINES_OF_CAUSE..).map(|line| quote(line, line.text())));
         quoted
     }
-}
-
-fn names_cause(line: &Line) -> bool {
-    let text = line.text().to_ascii_lowercase();
-    WORDS_OF_CAUSE.iter().any(|words| text.contains(words))
 }
 
 fn quote(line: &Line, text: &str) -> QuotedLine {

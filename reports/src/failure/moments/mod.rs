@@ -1,485 +1,257 @@
-//! The story of a failure of servers: what they print, what their clients get, and the faults that come near.
+//! The story of a failure. It adds offers to those of the whole run, ranks them all by their nearness to the failure, and lets the
+//! same selection fill its rows.
 //!
-//! The evidence, the last lines of the failed program and the lines with the failure's key are always told. They show which nodes
-//! are involved. The faults, roles and further lines of those nodes follow, until the rows are used up.
+//! | module | offers |
+//! | --- | --- |
+//! | `machines` | the steps of state machines |
+//! | `servers`, `lines` | what real programs print, and what their clients get |
+//! | `value` | the way of a lost or stale value |
+//! | `advice` | the fields that would set a failure of servers aside |
 
-mod faults;
+mod advice;
 mod lines;
+mod machines;
+mod servers;
+pub(super) mod value;
+
+pub(super) use machines::MachineFacts;
 
 use super::wording::Narrator;
-use crate::formatting::abridged;
-use crate::story::faults::calm_began_ns;
+use crate::story::fault_kinds::is_harsh;
+use crate::story::selection::{Offer, REQUIRED, select};
+use crate::story::values::names_in;
+use crate::story::words::{clock_rate, time};
 use crate::story::{Moment, MomentKind, Story};
-use faults::{stops_node, without_repeats};
-use interregnum_core::{Activity, NodeId, NodeSet};
+use interregnum_core::{NodeId, NodeSet};
 use interregnum_sim::campaign::recording::FailureTrace;
+use interregnum_sim::cluster::event::EventKind;
 use interregnum_sim::run::outcome::{Observed, Outcome, Violation};
-use interregnum_sim::run::stored_text::node_number;
 use interregnum_sim::run::traced::{PowerFailure, TracedFault};
-use lines::{Interest, Line, quote, without_time};
-use std::collections::{BTreeMap, BTreeSet};
+use interregnum_sim::scenario::{ChaosKind, CommandKind};
+use interregnum_sim::system::NodeKind;
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
-/// The characters of a row of a terminal with 100 columns, after the time.
-const ROW_CHARS: usize = 86;
-/// Optional moments are added up to this number of rows.
-const MAX_ROWS: usize = 22;
-const MAX_ROLES: usize = 4;
-const MAX_KEY_LINES: usize = 8;
-const MAX_FURTHER_LINES: usize = 6;
-const MAX_LINES_OF_NODE: usize = 3;
-const MAX_WAITS: usize = 3;
-/// With this many exits after the faults, a server counts as unable to start.
-const MIN_EXITS: usize = 3;
-/// Evidence of this size is a smallest contradiction, of which each piece is needed.
-const MAX_WHOLE_EVIDENCE: usize = 8;
+/// The characters of a row of a terminal with 100 columns, after the time. Some are lost where a row breaks.
+const ROW_CHARS: usize = 84;
+/// The characters of the mark of the planted bug.
+const BUG_MARK_CHARS: usize = 24;
 /// The effects of a fault, and the causes of a piece of evidence, are looked for within this time.
 const NEAR_NS: u64 = 1_000_000_000;
-/// A thread that has not moved for this time counts as stuck.
-const SILENCE_NS: u64 = 2_000_000_000;
+/// The most faults of a story, and those of them that are always told. A reduced run may tell twice as many.
+const MAX_FAULTS: usize = 8;
+const FIRST_FAULTS: usize = 3;
+/// A fault may still keep a hang from ending.
+const MAX_LATE_FAULTS: usize = 2;
+const MAX_RELATED: usize = 4;
+/// The first ranks of the roles and moments of the system, and of the further faults, steps and lines.
+const RELATED: usize = 10;
+const FURTHER: usize = 20;
+/// The least error of a clock's rate that a story mentions, in parts per million.
+const MIN_CLOCK_ERROR: i64 = 1_000;
 
-pub(super) struct ServerStory<'s, 't> {
+pub(super) struct FailureStory<'s, 't> {
     pub(super) narrator: &'s Narrator<'s, 't>,
     pub(super) trace: &'t FailureTrace,
     pub(super) outcome: &'s Outcome,
     pub(super) violation: &'s Violation,
+    pub(super) kinds: &'s [NodeKind],
     /// Each has its most important loss first.
     pub(super) power_failures: &'s [PowerFailure],
-    pub(super) sentence: &'s str,
-    /// The sentences about a hang, the most likely cause first.
-    pub(super) waits: &'s [String],
     /// A reduced run has only the faults and losses that its failure needs.
     pub(super) is_reduced: bool,
+    /// The story of the whole run, without moments.
+    pub(super) story: Story,
+    pub(super) offers: Vec<Offer<'s>>,
+    /// The time from which on no client was served, or a role stayed vacant.
+    pub(super) hang_ns: Option<u64>,
+    /// The nodes and the times of the evidence.
+    pub(super) involved: NodeSet,
+    pub(super) times: Vec<u64>,
 }
 
-/// The story so far.
-struct Draft<'t> {
-    lines: Vec<Line<'t>>,
-    /// Each moment follows its place among those of the same time.
-    moments: Vec<(usize, Moment)>,
-    /// The index of each told line leads to that of its moment.
-    told_lines: BTreeMap<usize, usize>,
-    involved: NodeSet,
-    /// The times of the evidence and of the lines with the key.
-    times: Vec<u64>,
+/// A stored failure may name any number.
+pub(super) fn nodes_of(violation: &Violation) -> NodeSet {
+    violation.nodes.iter().filter(|node| **node < NodeSet::CAPACITY).copied().map(NodeId).collect()
 }
 
-impl Draft<'_> {
-    fn add(&mut self, place: usize, at_ns: u64, what: String) -> &mut Moment {
-        let index = self.moments.len();
-        self.moments.push((place, Moment::new(at_ns, MomentKind::Step, what)));
-        &mut self.moments[index].1
-    }
-
-    fn has_room(&self) -> bool {
-        let rows = self.moments.iter().map(|(_, it)| it.what.chars().count().div_ceil(ROW_CHARS));
-        rows.sum::<usize>() < MAX_ROWS
-    }
-
-    fn last_line_of(&self, node: NodeId, at_ns: u64) -> Option<usize> {
-        self.lines
-            .iter()
-            .rposition(|line| line.node == node && line.at_ns <= at_ns && line.is_printed)
-    }
+fn rows_of(moment: &Moment) -> usize {
+    let evidence = moment.evidence.as_ref().map_or(0, |note| note.chars().count());
+    let mark = if moment.has_bug { BUG_MARK_CHARS } else { 0 };
+    (moment.text().chars().count() + evidence + mark).div_ceil(ROW_CHARS)
 }
 
-impl<'t> ServerStory<'_, 't> {
-    /// Returns the end of the sentence of a failed program or command, which quotes its last line. A server often prints more
-    /// lines after its error.
-    pub(super) fn last_words(&self) -> Option<String> {
-        let quoted = self.violation.last_lines();
-        let mut lines = Vec::from_iter(quoted.iter().filter_map(|line| line.parts()));
-        lines.retain(|(at, _, text)| {
-            at.as_nanos() + NEAR_NS >= self.violation.at_ns && !text.trim().is_empty()
-        });
-        let &(_, node, last) = lines.last()?;
-        let is_error = |text: &str| ["FATAL", "Error"].iter().any(|word| text.contains(word));
-        let (words, text) = match lines.iter().rfind(|line| is_error(line.2)) {
-            Some(&(_, _, error)) if error != last && !self.helpers().contains(node) => {
-                ("it has printed", error)
-            }
-            _ => ("its last line is", last),
-        };
-        Some(format!("; {words} `{}`", abridged(without_time(text), ROW_CHARS)))
-    }
+/// The commands that make the load of a test are no faults to a reader.
+fn is_load(traced: &TracedFault) -> bool {
+    let kind = traced.fault.command_name().map(CommandKind::of);
+    matches!(kind, Some(CommandKind::ParallelDriver | CommandKind::Anytime))
+}
 
-    /// Replaces the moments of the whole run by those that explain its failure.
-    pub(super) fn tell(&self, mut story: Story) -> Story {
-        let mut draft = Draft {
-            lines: lines::lines_of(&self.trace.outputs),
-            moments: Vec::new(),
-            told_lines: BTreeMap::new(),
-            involved: self.violation.nodes.iter().copied().map(NodeId).collect(),
-            times: Vec::new(),
-        };
-        self.add_last_lines(&mut draft);
-        self.add_evidence(&story, &mut draft);
-        self.add_key_lines(&mut draft);
-        let restarting = self.add_restarting_servers(&mut draft);
-        if !restarting.is_empty() {
-            draft.involved = restarting;
-        }
-        let named = draft.involved.difference(self.helpers());
-        draft.involved =
-            if named.is_empty() { self.all_nodes().difference(self.helpers()) } else { named };
-        let faults = self.ranked_faults(&draft);
-        let told_faults = &without_repeats(&faults)[..];
-        for fault in told_faults {
-            self.add_fault(fault, &mut draft);
-        }
-        self.add_roles(&story, &mut draft);
-        self.add_recoveries(&story, &mut draft);
-        let mut notes = Vec::new();
-        // While a server cannot start, the others have good reason to wait.
-        if restarting.is_empty() {
-            notes = self.add_silences(&mut draft, !named.is_empty());
-        }
-        // Without a fault, a cycle of transactions is the whole story, and the lines of a start would only hide it.
-        if !told_faults.is_empty() || self.outcome.cycle_of_transactions().is_empty() {
-            self.add_further_lines(told_faults, &mut draft);
-        }
-        notes.extend(self.ways_to_go_on(told_faults, &draft));
-        draft.moments.sort_by_key(|(place, moment)| (moment.at_ns, *place));
-        draft.moments.dedup_by(|(_, later), (_, earlier)| {
-            let is_repeat = (later.at_ns, &later.what) == (earlier.at_ns, &earlier.what);
-            if is_repeat && later.evidence.is_some() {
-                earlier.evidence = later.evidence.take();
-            }
-            is_repeat && later.evidence.is_none() && earlier.evidence.is_some()
-        });
-        story.moments = draft.moments.into_iter().map(|(_, moment)| moment).collect();
-        story.left_out = (faults.len() - told_faults.len()) as u64;
-        story.notes = notes;
-        story
-    }
-
-    fn calm_ns(&self) -> u64 {
-        calm_began_ns(self.outcome).unwrap_or(u64::MAX)
+impl<'s> FailureStory<'s, '_> {
+    /// Offers a further moment, with its place among those of the same time.
+    fn add(&mut self, rank: usize, (at_ns, place): (u64, usize), what: String) -> &mut Offer<'s> {
+        let offer = Offer::new(at_ns, MomentKind::Step, what);
+        self.offers.push_mut(Offer { rank: Some(rank), place: place.saturating_add(2), ..offer })
     }
 
     fn host(&self, node: NodeId) -> String {
-        self.narrator.nodes.of_node(node)
+        self.narrator.nodes.nodes.of_node(node)
     }
 
-    fn kind(&self, node: NodeId) -> String {
-        let host = self.host(node);
-        host.rsplit_once('-').map_or(&*host, |(kind, _)| kind).to_owned()
+    /// Returns true if a moment comes too long after the beginning of a hang to be its cause.
+    fn is_late(&self, at_ns: u64) -> bool {
+        self.hang_ns.is_some_and(|hang_ns| at_ns > hang_ns + NEAR_NS)
     }
 
-    fn all_nodes(&self) -> NodeSet {
-        self.trace.programs.iter().filter_map(|process| node_number(process)).map(NodeId).collect()
+    /// Returns the time in which a fault and its first effects can be seen.
+    fn period_of(&self, fault: &Moment) -> (u64, u64) {
+        (fault.at_ns, fault.until_ns.unwrap_or(self.violation.at_ns).saturating_add(NEAR_NS))
     }
 
-    /// Returns the nodes of the clients and of the commands. A programs file reserves the names of their kinds.
-    fn helpers(&self) -> NodeSet {
-        self.all_nodes()
-            .iter()
-            .filter(|node| ["client", "commands"].contains(&&*self.kind(*node)))
-            .collect()
-    }
-
-    /// Returns the moment of the line, which may have been told before.
-    fn add_line<'d>(&self, index: usize, draft: &'d mut Draft<'t>) -> &'d mut Moment {
-        if let Some(moment) = draft.told_lines.get(&index) {
-            return &mut draft.moments[*moment].1;
+    /// Ranks the faults, and returns the indices of those that may be told, the most likely cause first.
+    fn rank_faults(&mut self, has_losses: &dyn Fn(&Self, &Offer<'_>) -> bool) -> Vec<usize> {
+        let first_ns = self.times.iter().min().copied().unwrap_or(self.violation.at_ns);
+        let mut faults = Vec::from_iter(0..self.offers.len());
+        faults.retain(|index| {
+            let Offer { moment, fault, .. } = &self.offers[*index];
+            // The lines of a real program tell its exits.
+            let is_told = fault.map_or(self.trace.limits().is_brief, |it| !is_load(it));
+            moment.kind == MomentKind::Fault && is_told
+        });
+        faults.sort_by_cached_key(|index| {
+            let offer = &self.offers[*index];
+            let (from, to) = self.period_of(&offer.moment);
+            let covers = |at_ns: &u64| (from.saturating_sub(NEAR_NS / 4)..=to).contains(at_ns);
+            let hits_involved = !offer.nodes.intersection(self.involved).is_empty();
+            let kind = offer.fault.and_then(|traced| traced.fault.chaos_kind());
+            let is_of_clock = matches!(kind, Some(ChaosKind::ClockRate | ChaosKind::ClockStep));
+            let rating = 3 * u8::from(hits_involved)
+                + 2 * u8::from(self.times.iter().any(covers))
+                + 2 * u8::from(to >= first_ns)
+                + 2 * u8::from(
+                    offer.fault.is_none_or(is_harsh) || is_of_clock && self.has_two_holders(),
+                )
+                + 3 * u8::from(has_losses(self, offer))
+                + 6 * u8::from(self.hang_ns.iter().any(covers));
+            Reverse((rating, from))
+        });
+        // A mild fault that recurs on the same nodes is told once.
+        let mut kinds = BTreeSet::new();
+        faults.retain(|index| {
+            let Offer { fault, nodes, .. } = &self.offers[*index];
+            fault.is_none_or(|it| {
+                self.is_reduced
+                    || is_harsh(it)
+                    || kinds.insert((it.fault.label(), it.fault.command_name(), *nodes))
+            })
+        });
+        let mut late_count = 0;
+        faults.retain(|index| {
+            late_count += usize::from(self.is_late(self.offers[*index].moment.at_ns));
+            self.is_reduced
+                || late_count <= MAX_LATE_FAULTS
+                || !self.is_late(self.offers[*index].moment.at_ns)
+        });
+        faults.truncate(if self.is_reduced { 2 * MAX_FAULTS } else { MAX_FAULTS });
+        for (place, index) in faults.iter().enumerate() {
+            let is_required = place < FIRST_FAULTS || self.is_reduced;
+            self.offers[*index].raise_to(if is_required { REQUIRED } else { FURTHER + place });
         }
-        let line = &draft.lines[index];
-        let at_ns = line.at_ns;
-        let what = line.describe(&self.host(line.node));
-        draft.told_lines.insert(index, draft.moments.len());
-        draft.add(index, at_ns, what)
+        faults
     }
 
-    /// Of a program that has restarted, only the lines of its last life are told.
-    fn add_last_lines(&self, draft: &mut Draft<'t>) {
-        let quoted = self.violation.last_lines();
-        let quoted = Vec::from_iter(quoted.iter().filter_map(|line| line.parts()));
-        let Some(&(last_at, node, _)) = quoted.last() else { return };
-        let stops = self.trace.faults.iter().filter(|it| it.nodes.contains(node) && stops_node(it));
-        let restarts = stops.map(|it| it.at_ns).filter(|at_ns| *at_ns < last_at.as_nanos());
-        let since_ns = restarts.max().unwrap_or(0);
-        let mut place = 0;
-        for (at, _, text) in quoted {
-            if at.as_nanos() < since_ns || text.trim().is_empty() {
-                continue;
-            }
-            // The quoted time is rounded, and the quoted text is escaped.
-            let letters = |text: &str| {
-                String::from_iter(text.chars().filter(char::is_ascii_alphabetic).take(12))
-            };
-            let is_near = |index: &usize| {
-                let line = &draft.lines[*index];
-                line.is_printed
-                    && line.node == node
-                    && line.at_ns.abs_diff(at.as_nanos()) < 1_000
-                    && !draft.told_lines.contains_key(index)
-            };
-            let near = Vec::from_iter((place..draft.lines.len()).filter(is_near));
-            let same =
-                near.iter().find(|index| letters(draft.lines[**index].text) == letters(text));
-            let mut at_ns = at.as_nanos();
-            if let Some(&index) = same.or(near.first()) {
-                (place, at_ns) = (index, draft.lines[index].at_ns);
-                draft.told_lines.insert(index, draft.moments.len());
-            }
-            draft.add(place, at_ns, quote(&self.host(node), text, 3 * ROW_CHARS));
-        }
-    }
-
-    fn add_evidence(&self, whole: &Story, draft: &mut Draft<'t>) {
-        let steps = self.narrator.steps.of_evidence(self.trace, self.violation);
-        let mut counts = BTreeMap::<&str, usize>::new();
-        let mut has_end = false;
-        for (evidence, step) in self.violation.evidence.iter().zip(steps) {
-            let at_ns = evidence.at_ns;
-            draft.times.push(at_ns);
-            let Some(node) = evidence.node.map(NodeId) else {
-                // Reads that repeat a result say nothing new.
-                let without_client =
-                    evidence.what.trim_start_matches(|it: char| !it.is_ascii_digit());
-                let count =
-                    counts.entry(without_client.trim_start_matches(char::is_numeric)).or_default();
-                *count += 1;
-                if *count > 2
-                    && at_ns < self.violation.at_ns
-                    && self.violation.evidence.len() > MAX_WHOLE_EVIDENCE
-                {
-                    continue;
-                }
-                let mut what =
-                    abridged(&self.narrator.nodes.translate(&evidence.what), 2 * ROW_CHARS);
-                if let Some(server) = step.and_then(|step| self.server_of(step, at_ns)) {
-                    draft.involved.insert(server);
-                    what += &format!(", from {}", self.host(server));
-                    let leaders = self.holders_of_roles(whole, at_ns);
-                    if let Some(leaders) = leaders.filter(|it| !it.contains(server)) {
-                        let hosts = Vec::from_iter(leaders.iter().map(|node| self.host(node)));
-                        let holder = hosts.first().map_or("nobody", String::as_str);
-                        what += &format!(", while {holder} leads");
-                    }
-                }
-                has_end |= at_ns == self.violation.at_ns;
-                draft.add(usize::MAX, at_ns, what).evidence = Some(String::new());
-                continue;
-            };
-            let what = abridged(&self.narrator.nodes.translate(&evidence.what), 2 * ROW_CHARS);
-            let line = self.line_of_evidence(node, at_ns, draft);
-            let is_end = at_ns == self.violation.at_ns;
-            match line {
-                Some(index) => {
-                    self.add_line(index, draft).evidence = Some(what);
-                    // A failed program has got a moment to finish its traceback.
-                    has_end |= self.violation.evidence.len() == 1;
-                }
-                None if is_end && !self.violation.last_lines().is_empty() => continue,
-                // A property of the whole cluster lists the state of each node.
-                None if is_end
-                    && self.violation.evidence.len() >= self.all_nodes().len() as usize =>
-                {
-                    continue;
-                }
-                None => {
-                    draft.add(usize::MAX, at_ns, format!("{}: {what}", self.host(node))).evidence =
-                        Some(String::new())
-                }
-            }
-            has_end |= is_end;
-        }
-        if !has_end {
-            let what =
-                abridged(self.sentence.split("; ").next().unwrap_or_default(), 2 * ROW_CHARS);
-            draft.add(usize::MAX, self.violation.at_ns, what).evidence = Some(String::new());
-        }
-    }
-
-    /// Returns the leaders at this time, or `None` if the servers have no such role.
-    fn holders_of_roles(&self, whole: &Story, at_ns: u64) -> Option<NodeSet> {
-        let mut lanes = self.outcome.lanes.iter().chain(&whole.leaders);
-        let lane = lanes.find(|lane| lane.has_leaders() && !lane.terms.is_empty())?;
-        let mut holders = NodeSet::default();
-        for term in &lane.terms {
-            if term.from_ns <= at_ns && term.ended.as_ref().is_none_or(|(end, _)| at_ns <= *end) {
-                holders.insert(NodeId(node_number(&term.who)?));
-            }
-        }
-        Some(holders)
-    }
-
-    /// Tells the servers that have kept exiting from the end of the faults until the failure, and returns them.
-    fn add_restarting_servers(&self, draft: &mut Draft<'t>) -> NodeSet {
-        let mut restarting = NodeSet::default();
-        for node in self.all_nodes().difference(self.helpers()).iter() {
-            let mut exits = Vec::from_iter(draft.lines.iter().enumerate());
-            exits.retain(|(_, line)| {
-                line.node == node && line.is_exit() && line.at_ns > self.calm_ns()
-            });
-            let count = exits.len();
-            let Some(&(last, &Line { at_ns, .. })) = exits.last() else {
-                continue;
-            };
-            if count < MIN_EXITS || at_ns + SILENCE_NS < self.violation.at_ns {
-                continue;
-            }
-            restarting.insert(node);
-            let previous = exits[count - 2].0;
-            let is_own =
-                |index: &usize| draft.lines[*index].node == node && draft.lines[*index].is_printed;
-            let own = Vec::from_iter((previous..last).filter(is_own));
-            let reason = own.iter().rfind(|index| draft.lines[**index].is_warning).or(own.last());
-            if let Some(reason) = reason {
-                self.add_line(*reason, draft);
-            }
-            self.add_line(last, draft).what +=
-                &format!(", as it has done {count} times since the faults ended");
-        }
-        restarting
-    }
-
-    /// Tells what the involved servers and the last leader have found on their disks at their last start before the failure.
-    fn add_recoveries(&self, whole: &Story, draft: &mut Draft<'t>) {
-        let leaders = self.holders_of_roles(whole, self.violation.at_ns).unwrap_or_default();
-        for node in draft.involved.union(leaders).iter().take(MAX_LINES_OF_NODE) {
-            let is_recovery = |line: &Line<'_>| line.node == node && line.tells_recovery();
-            let has_restarted = |line: &Line<'_>| {
-                self.trace
-                    .faults
-                    .iter()
-                    .any(|it| stops_node(it) && it.nodes.contains(node) && it.at_ns < line.at_ns)
-            };
-            if let Some(index) = draft.lines.iter().rposition(is_recovery)
-                && has_restarted(&draft.lines[index])
-            {
-                self.add_line(index, draft);
-            }
-        }
-    }
-
-    /// Of several lines at that instant, the failure quotes the one that matters.
-    fn line_of_evidence(&self, node: NodeId, at_ns: u64, draft: &Draft<'t>) -> Option<usize> {
-        let mut lines = Vec::from_iter(draft.lines.iter().enumerate());
-        lines.retain(|(_, line)| line.is_printed && line.node == node && line.at_ns == at_ns);
-        let is_quoted = |line: &Line<'_>| {
-            let start = String::from_iter(line.text.chars().take(ROW_CHARS / 2));
-            self.violation.sentence().contains(&format!("it is `{start}"))
-        };
-        let quoted = lines.iter().find(|(_, line)| is_quoted(line));
-        quoted.or(lines.last()).map(|(index, _)| *index)
-    }
-
-    /// Returns the server from which a client program has read last, if it has replied in this step just before this time.
-    fn server_of(&self, step: usize, at_ns: u64) -> Option<NodeId> {
-        let step = self.narrator.steps.all.get(step).filter(|step| step.first().at_ns <= at_ns)?;
-        step.activities().rev().find_map(|activity| match activity {
-            Activity::Reads { link, .. } => Some(link.peer),
-            _ => None,
+    /// Returns true if two terms of a role last at the failure.
+    fn has_two_holders(&self) -> bool {
+        let at_ns = self.violation.at_ns;
+        self.story.lanes(self.outcome).iter().any(|lane| {
+            let ends =
+                lane.terms.iter().filter(|term| term.from_ns <= at_ns).map(|term| &term.ended);
+            ends.filter(|end| end.as_ref().is_none_or(|(end_ns, _)| *end_ns >= at_ns)).count() > 1
         })
     }
 
-    fn add_key_lines(&self, draft: &mut Draft<'t>) {
-        let quoted = self.violation.last_lines();
-        let mut texts =
-            Vec::from_iter(quoted.iter().rev().filter_map(|it| it.parts()).take(2).map(|it| it.2));
-        texts.push(self.sentence);
-        let hosts = BTreeSet::from_iter(self.all_nodes().iter().map(|node| self.host(node)));
-        let mut found = lines::with_key(&draft.lines, &texts, &|word| hosts.contains(word));
-        let mut kinds = BTreeMap::<_, usize>::new();
-        found.retain(|index| {
-            let count = kinds.entry(&draft.lines[*index].pattern).or_default();
-            *count += 1;
-            *count <= 3
+    /// Ranks the few changes of roles and moments of the system that concern the failure most.
+    fn rank_related(&mut self) {
+        let failure_names = BTreeSet::from_iter(names_in(self.violation.sentence()));
+        let required = self.offers.iter().filter(|offer| offer.rank == Some(REQUIRED));
+        let steps = required.filter(|offer| offer.moment.kind != MomentKind::Fault);
+        let step_times = BTreeSet::from_iter(steps.map(|offer| offer.moment.at_ns));
+        let times = Vec::from_iter(self.times.iter().copied().chain([self.violation.at_ns]));
+        let mut rated = Vec::new();
+        for (index, Offer { moment, names, nodes, .. }) in self.offers.iter().enumerate() {
+            let is_beside_step = step_times.contains(&moment.at_ns);
+            let term = moment.at_ns..=moment.until_ns.unwrap_or(0);
+            let is_near = match moment.kind {
+                MomentKind::System => is_beside_step,
+                MomentKind::Role if !is_beside_step => times.iter().any(|it| term.contains(it)),
+                _ => continue,
+            };
+            let rating = 3 * names.intersection(&failure_names).count()
+                + 2 * usize::from(is_near)
+                + usize::from(!nodes.intersection(self.involved).is_empty());
+            if rating > 0 {
+                rated.push((rating, moment.at_ns, index));
+            }
+        }
+        rated.sort_unstable_by_key(|rated| Reverse(*rated));
+        let mut told = BTreeSet::new();
+        rated.retain(|(.., index)| {
+            told.insert((&self.offers[*index].names, self.offers[*index].nodes))
         });
-        for index in found.into_iter().take(MAX_KEY_LINES) {
-            draft.involved.insert(draft.lines[index].node);
-            draft.times.push(draft.lines[index].at_ns);
-            self.add_line(index, draft);
+        for (place, (.., index)) in rated.into_iter().take(MAX_RELATED).enumerate() {
+            let rank = if place < 2 { RELATED } else { FURTHER };
+            self.offers[index].raise_to(rank + place);
         }
     }
 
-    /// Tells who had a role at the first evidence, the changes just after it, and those just before the failure.
-    fn add_roles(&self, whole: &Story, draft: &mut Draft<'t>) {
-        let mut roles =
-            Vec::from_iter(whole.moments.iter().filter(|it| it.kind == MomentKind::Role));
-        let hosts = Vec::from_iter(draft.involved.iter().map(|node| self.host(node)));
-        let kinds =
-            Vec::from_iter(draft.involved.iter().map(|node| format!("{}-", self.kind(node))));
-        roles.retain(|role| {
-            role.at_ns <= self.violation.at_ns
-                && hosts.iter().chain(&kinds).any(|name| role.what.contains(name))
-                && draft
-                    .moments
-                    .iter()
-                    .all(|(_, told)| told.at_ns != role.at_ns || told.kind == MomentKind::Fault)
-        });
-        let first_ns = draft.times.iter().min().copied().unwrap_or(self.violation.at_ns);
-        let first = roles.partition_point(|role| role.at_ns < first_ns).saturating_sub(1);
-        roles.drain(..first.min(roles.len().saturating_sub(2)));
-        if roles.len() > MAX_ROLES {
-            roles.drain(MAX_ROLES / 2..roles.len() - MAX_ROLES / 2);
+    /// Says how fast the clocks of the nodes of the failure have run since their last starts, unless all were nearly right.
+    fn describe_clocks(&self) -> Option<String> {
+        let since_ns = self.times.iter().min()?;
+        let mut rates = Vec::new();
+        for node in self.violation.nodes.iter().take(MAX_RELATED) {
+            let own = self.trace.events.iter().rev().filter(|line| line.node() == Some(*node));
+            let own =
+                own.take_while(|line| line.kind != EventKind::Crashed && line.at_ns >= *since_ns);
+            let mut readings = own.filter_map(|line| Some((line.at_ns, line.clock?.0)));
+            let Some((last, first)) = readings.next().zip(readings.last()) else { continue };
+            let (real_ns, local_ns) =
+                (i128::from(last.0 - first.0), i128::from(last.1) - i128::from(first.1));
+            let ppm = ((local_ns - real_ns) * 1_000_000).checked_div(real_ns);
+            let ppm = ppm.and_then(|ppm| i64::try_from(ppm / 100 * 100).ok());
+            if let Some(ppm) = ppm.filter(|ppm| ppm.abs() >= MIN_CLOCK_ERROR) {
+                rates.push(format!(
+                    "the clock of {} runs {}",
+                    self.host(NodeId(*node)),
+                    clock_rate(ppm)
+                ));
+            }
         }
-        for role in roles {
-            draft.moments.push((usize::MAX, role.clone()));
-        }
+        let since = time(*since_ns);
+        (!rates.is_empty()).then(|| format!("On average since {since}, {}.", rates.join(", and ")))
     }
 
-    /// Tells the nodes that have gone silent. Returns the sentences about their threads.
-    fn add_silences(&self, draft: &mut Draft<'t>, are_nodes_named: bool) -> Vec<String> {
-        let is_stall = self.outcome.observed == Observed::Stalled;
-        let late_ns = self.violation.at_ns.saturating_sub(SILENCE_NS);
-        let start_ns = self.outcome.start_of_faults().as_nanos();
-        let mut silent = Vec::new();
-        for node in draft.involved.iter() {
-            let Some(tasks) = self.trace.waiting_tasks.get(&node.to_string()) else { continue };
-            let Some(last) = draft.last_line_of(node, u64::MAX) else { continue };
-            let at_ns = draft.lines[last].at_ns;
-            let is_suspect = is_stall || !are_nodes_named || self.violation.nodes.contains(&node.0);
-            if is_suspect && at_ns < late_ns && (at_ns > start_ns || are_nodes_named) {
-                let wait = self.narrator.stuck_thread(&node.to_string(), tasks, late_ns);
-                silent.extend(wait.map(|wait| (at_ns, last, wait)));
+    /// Returns the story in about this number of rows.
+    fn finish(mut self, room: usize, mut notes: Vec<String>) -> Story {
+        self.rank_related();
+        for offer in &mut self.offers {
+            if offer.begins_hang && Some(offer.moment.at_ns) == self.hang_ns {
+                offer.raise_to(REQUIRED);
+            }
+            if offer.moment.kind == MomentKind::Calm && self.outcome.observed == Observed::Stalled {
+                offer.raise_to(RELATED);
+            }
+            if offer.moment.kind != MomentKind::Fault {
+                offer.moment.series = None;
             }
         }
-        silent.sort_unstable();
-        let mut notes = Vec::new();
-        for (_, last, wait) in silent.into_iter().take(MAX_WAITS - 1) {
-            let Line { at_ns, node, .. } = draft.lines[last];
-            self.add_line(last, draft);
-            draft.add(last + 1, at_ns, format!("{} prints nothing from here on", self.host(node)));
-            notes.push(wait);
-        }
-        let without_numbers = |text: &str| text.replace(char::is_numeric, "");
-        for wait in self.waits {
-            let is_told = notes.iter().any(|told| without_numbers(told) == without_numbers(wait));
-            if notes.len() < MAX_WAITS && !is_told {
-                notes.push(wait.clone());
-            }
-        }
-        notes.iter().map(|note| abridged(note, 4 * ROW_CHARS)).collect()
-    }
-
-    fn add_further_lines(&self, faults: &[&TracedFault], draft: &mut Draft<'t>) {
-        let mut periods = Vec::from_iter(faults.iter().map(|fault| self.period_of(fault)));
-        for at_ns in draft.times.iter().chain([&self.violation.at_ns]) {
-            periods.push((at_ns.saturating_sub(NEAR_NS), *at_ns));
-        }
-        let harmful = self.trace.faults.iter().filter(|it| it.fault.command_name().is_none());
-        let first_fault_ns = harmful.map(|fault| fault.at_ns).min().unwrap_or(0);
-        let interest = Interest { nodes: draft.involved, first_fault_ns, periods: &periods };
-        let mut counts = BTreeMap::<NodeId, usize>::new();
-        for (index, like_count) in lines::most_telling(&draft.lines, &interest) {
-            if !draft.has_room() || counts.values().sum::<usize>() == MAX_FURTHER_LINES {
-                break;
-            }
-            let count = counts.entry(draft.lines[index].node).or_default();
-            let at_ns = draft.lines[index].at_ns;
-            let is_role =
-                |(_, told): &(_, Moment)| told.kind == MomentKind::Role && told.at_ns == at_ns;
-            let is_told =
-                draft.told_lines.contains_key(&index) || draft.moments.iter().any(is_role);
-            if *count < MAX_LINES_OF_NODE && !is_told {
-                let moment = self.add_line(index, draft);
-                *count += 1;
-                if like_count > 2 {
-                    moment.what += &format!("  (one of {like_count} such lines)");
-                }
-            }
-        }
+        notes.extend(self.describe_clocks());
+        let note_rows: usize =
+            notes.iter().map(|note| note.chars().count().div_ceil(ROW_CHARS)).sum();
+        let moments = select(&self.offers, room - note_rows.min(room / 3), &rows_of);
+        let faults = self.offers.iter().filter_map(|offer| offer.fault).filter(|it| !is_load(it));
+        let mut untold = BTreeSet::from_iter(faults.map(|traced| traced.number));
+        untold.retain(|number| moments.iter().all(|moment| moment.fault != Some(*number)));
+        let left_out = untold.len() as u64;
+        Story { moments, notes, left_out, ..self.story }
     }
 }

@@ -2,12 +2,11 @@
 
 use super::{HOP, MAX_DISTANCE, Origin, Search};
 use crate::failure::steps::Steps;
-use interregnum_sim::run::stored_text::node_number;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 /// The most steps that are ranked, besides the evidence and the planted bug.
-const MAX_FURTHER_STEPS: usize = 10;
+const MAX_FURTHER_STEPS: usize = 6;
 /// The most pieces of evidence that come before all other steps.
 const MAX_EVIDENCE: usize = 4;
 
@@ -30,11 +29,7 @@ pub(in crate::failure) fn rank_briefly(
     let mut sources = search.sources(origin);
     sources.retain(|(distance, index)| *distance == 0 || !folded.contains(index));
     let mut candidates = search.distances(sources);
-    let aside = |index: usize| {
-        let node = node_number(steps.all[index].actor());
-        let is_involved = node.is_some_and(|node| origin.nodes.contains(&node));
-        if is_involved { 0 } else { HOP / 2 }
-    };
+    let aside = |index: usize| if steps.all[index].is_on(origin.nodes) { 0 } else { HOP / 2 };
     // A bug may act in each step, so only its nearest step is sure to be shown.
     let bugs = (0..steps.all.len()).rev().filter(|index| steps.all[*index].has_bug());
     let bug = bugs.min_by_key(|it| candidates.get(it).unwrap_or(&(2 * MAX_DISTANCE)) + aside(*it));

@@ -16,7 +16,6 @@ use super::standstill::Repetitions;
 use super::steps::{Arrival, Steps, TraceStep};
 use crate::story::values::{names_in, variants, words_in};
 use interregnum_sim::cluster::event::EventKind as Kind;
-use interregnum_sim::run::stored_text::node_number;
 use std::cmp::Reverse;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
@@ -181,19 +180,17 @@ impl<'s, 't> Search<'s, 't> {
         if let Some(interrupted) = origin.steps.last().and_then(|last| self.cut_short_by(*last)) {
             sources.push((0, interrupted));
         }
-        let is_involved = |name: &str| {
-            origin.nodes.is_empty()
-                || node_number(name).is_some_and(|node| origin.nodes.contains(&node))
-        };
+        let is_involved =
+            |step: &TraceStep<'_>| origin.nodes.is_empty() || step.is_on(origin.nodes);
         let disturbances = (0..all.len()).rev().filter(|index| all[*index].is_disturbance());
-        let aside = |index: usize| if is_involved(all[index].actor()) { 0 } else { HOP };
+        let aside = |index: usize| if is_involved(&all[index]) { 0 } else { HOP };
         sources.extend(
             (HOP..).step_by(2).zip(disturbances).map(|(age, index)| (age + aside(index), index)),
         );
         // A lost write outlasts any number of restarts, so only later lost writes make it less important.
         let losses = (0..all.len())
             .rev()
-            .filter(|index| all[*index].has(Kind::Forgotten) && is_involved(all[*index].actor()));
+            .filter(|index| all[*index].has(Kind::Forgotten) && is_involved(&all[*index]));
         sources.extend((HOP..).step_by(2).zip(losses));
         // The state of another node may be the other half of a contradiction.
         let mut explained = BTreeSet::new();
@@ -205,7 +202,7 @@ impl<'s, 't> Search<'s, 't> {
                 .processes
                 .get(step.actor())
                 .is_some_and(|it| it.latest_change == Some(index));
-            let explains_state = (lasting.count() > 0 || is_latest) && is_involved(step.actor());
+            let explains_state = (lasting.count() > 0 || is_latest) && is_involved(step);
             // In a reduced run, each fault is needed. So is probably each message that one has touched.
             let is_brief = self.folded.is_some();
             let is_chance = is_brief && step.arrival == Some(Arrival::Overtaken);
@@ -368,8 +365,7 @@ impl<'s, 't> Search<'s, 't> {
         let step = &self.steps.all[index];
         if step.is_disturbance() {
             // The processes of a node often stop and start together.
-            let moment =
-                |step: &TraceStep<'_>| (step.kind, step.first().at_ns, node_number(step.actor()));
+            let moment = |step: &TraceStep<'_>| (step.kind, step.first().at_ns, step.node);
             let is_told = step.lines.len() == 1
                 && chosen.iter().any(|other| moment(&all[*other]) == moment(step));
             return if is_told { MAX_DISTANCE } else { 0 };

@@ -111,7 +111,7 @@ pub(super) fn player(story: &Story, outcome: &Outcome) -> Markup {
             @if let Some(moment) = story.moments.get(current) && !nodes.is_empty() {
                 div.stage {
                     (cluster(&nodes, &scene_at(moment)))
-                    p.now aria-live="polite" { b { (story.format_time(moment.at_ns)) } " " span { (moment.what) } }
+                    p.now aria-live="polite" { b { (story.format_time(moment.at_ns)) } " " span { (moment.text()) } }
                     @if story.hidden_nodes > 0 { p.soft { "The picture leaves out " (format_count(story.hidden_nodes, "node")) "." } }
                 }
             }
@@ -135,7 +135,8 @@ pub(super) fn player(story: &Story, outcome: &Outcome) -> Markup {
 
 fn words(moment: &Moment) -> Markup {
     html! {
-        (moment.what)
+        (moment.text())
+        @if moment.is_needed { " " span.fact { "← needed" } }
         @if let Some(note) = &moment.evidence { " " span.fact { "✘ " (note) } }
         @if moment.has_bug { " " span.fact { "← the planted bug acts" } }
     }

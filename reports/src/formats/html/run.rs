@@ -7,7 +7,7 @@ use crate::explanation::{Explanation, NodeNames};
 use crate::formatting::{
     format_count, format_number, format_time, highlight_text, observed_text, property_title,
 };
-use crate::story::values::fold_runs_of_nodes;
+use crate::story::node_names::fold_runs_of_nodes;
 use crate::tables::reasons;
 use crate::tables::{Text, Tone};
 use crate::{KeptRun, ScenarioInfo};

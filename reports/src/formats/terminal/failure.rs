@@ -6,12 +6,13 @@ use crate::explanation::{Explanation, Step};
 use crate::formatting::{
     format_count, format_instant, format_time, observed_text, property_id, property_title,
 };
+use crate::story::node_names::node_in;
 use crate::story::values::tokens;
 use crate::tables::reasons;
 use crate::{KeptRun, ScenarioSummary};
 use interregnum_core::NodeId;
 use interregnum_sim::run::outcome::Observed;
-use interregnum_sim::run::stored_text::{Replayer, node_number};
+use interregnum_sim::run::stored_text::Replayer;
 use interregnum_sim::run::verdict::Verdict;
 use std::fmt::Write;
 
@@ -116,7 +117,7 @@ fn headline(
         .story
         .iter()
         .flat_map(|story| &story.moments)
-        .any(|moment| tokens(&moment.what).any(|token| node_number(token).is_some()));
+        .any(|moment| tokens(&moment.what).any(|token| node_in(token).is_some()));
     if is_detailed || has_numbers {
         remarks.extend(explanation.node_names.legend());
     }

@@ -7,10 +7,9 @@ use super::table::section;
 use super::time_line::time_line;
 use super::{TerminalStyle, explanation, table};
 use crate::explanation::{Explanation, NodeNames};
-use crate::formatting::{
-    describe_unheld_time, format_count, format_length, format_number, format_time,
-};
-use crate::story::values::fold_runs_of_nodes;
+use crate::formatting::{describe_unheld_time, format_count, format_number, format_time};
+use crate::story::node_names::fold_runs_of_nodes;
+use crate::story::words::totals;
 use crate::tables::overview::describe_held;
 use crate::tables::{self, Text, Tone};
 use crate::{KeptRun, ScenarioSummary};
@@ -24,8 +23,6 @@ use std::fmt::Write;
 const MAX_ROWS: usize = 26;
 /// The rows that a story gets in any case.
 const MIN_STORY_ROWS: usize = 6;
-/// If more properties were not exercised, a short result gives only their ids.
-const MAX_NAMED_PROPERTIES: usize = 2;
 /// The highest number of failures that are printed in full.
 const MAX_FAILURES: usize = 3;
 /// The highest number of lanes whose gaps are printed.
@@ -39,7 +36,10 @@ const MAX_LISTED_FAULTS: usize = 20;
 #[must_use]
 pub fn summary(style: TerminalStyle, summary: &ScenarioSummary) -> String {
     let mut text = heading_lines(style, summary);
-    text += &story_of(style, summary, usize::MAX);
+    let story = story_of(style, summary, usize::MAX);
+    if !story.is_empty() {
+        text += &(story + "\n");
+    }
     text += &distributions(style, &summary.distributions);
     if summary.runs > 0 {
         text.extend(tables::of_scenario(summary).iter().map(|table| section(style, table)));
@@ -78,12 +78,12 @@ fn brief_within(style: TerminalStyle, summary: &ScenarioSummary, max_rows: usize
     let title = style.bold(style.printable(&summary.case.title));
     let details = [describe_system(summary), summary.describe_nodes(), summary.describe_seeds()];
     let details = style.dim(style.printable(&format!("· {}", details.join(" · "))));
-    let heading = style.wrapped("", 2, &format!("{title} {details}")) + "\n";
+    let heading = style.wrapped("", 2, &format!("{title} {details}"));
     let has_violation = summary.runs_to_explain().any(|run| run.outcome.violation.is_some());
     let mut end = String::new();
     if !has_violation {
         end += &distributions(style, &summary.distributions);
-        for note in tables::untested(summary, MAX_NAMED_PROPERTIES) {
+        for note in tables::untested(summary, true) {
             end += &style.wrapped("  ", 4, &style.signed(&note));
         }
     } else {
@@ -96,37 +96,32 @@ fn brief_within(style: TerminalStyle, summary: &ScenarioSummary, max_rows: usize
     }
     end += &ending(style, summary, false);
     let room = max_rows.saturating_sub(heading.lines().count() + end.lines().count());
-    heading + &story_of(style, summary, room) + &end
+    let story = story_of(style, summary, room);
+    // The axis of a time line sets itself apart.
+    heading + if story.is_empty() { "\n" } else { &story } + &end
 }
 
-/// Prints the time line and the story of the only run in `max_rows`, including an empty row after each.
+/// Prints the time line and the story of the only run in `max_rows`.
 fn story_of(style: TerminalStyle, summary: &ScenarioSummary, max_rows: usize) -> String {
     let Some(run) = summary.only_run() else { return String::new() };
     let Some(story) = summary.story_of(run) else { return String::new() };
-    let mut text = time_line(style, story, &run.outcome, &summary.node_names) + "\n";
+    let mut text = time_line(style, story, &run.outcome, &summary.node_names);
     let notes = story::notes(style, story);
-    let taken = text.lines().count() + notes.lines().count() + 1;
+    let taken = text.lines().count() + notes.lines().count();
     let room = max_rows.saturating_sub(taken).max(MIN_STORY_ROWS);
     let rows_of = |moment: &_| story::moment(style, story, moment).lines().count();
-    let mut moments = story.most_important(room, &rows_of);
-    if moments.len() < story.moments.len() || story.left_out > 0 {
-        moments = story.most_important(room - 1, &rows_of);
-    }
+    let is_whole = story.moments.iter().map(rows_of).sum::<usize>() <= room;
+    let moments =
+        if is_whole { story.moments.clone() } else { story.shortened(room - 2, &rows_of) };
     for moment in &moments {
         text += &story::moment(style, story, moment);
     }
-    let unshown = story.moments.len() - moments.len();
-    let left_out = story.left_out.saturating_add(unshown as u64);
-    if left_out > 0 {
-        let hint = if unshown > 0 { " --verbose tells more." } else { "" };
-        let line = format!(
-            "This story leaves out {} of the run's {}.{hint}",
-            format_count(left_out, "moment"),
-            format_length(run.outcome.virtual_ns)
-        );
-        text += &format!("  {}\n", style.dim(line));
+    if !is_whole || story.left_out > 0 || moments.iter().any(|moment| moment.repeats.is_some()) {
+        let hint = if is_whole { "" } else { " --verbose tells more." };
+        let line = totals(story, &run.outcome) + hint;
+        text += &style.wrapped("  ", 4, &style.dim(line));
     }
-    text + &notes + "\n"
+    text + &notes
 }
 
 /// Prints the failures, or else the verdict.

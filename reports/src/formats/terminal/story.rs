@@ -14,12 +14,15 @@ pub(super) fn moment(style: TerminalStyle, story: &Story, moment: &Moment) -> St
     let time_width = story.moments.last().map_or(0, |last| story.format_time(last.at_ns).len());
     let time = format!("{:>time_width$}", story.format_time(moment.at_ns));
     let mark = if moment.evidence.is_some() { wrong("✘") } else { " ".to_owned() };
-    let mut text = style.printable(&moment.what);
+    let mut text = style.printable(&moment.text());
     if moment.kind == MomentKind::Fault {
         text = style.bold(text);
     }
     if let Some(note) = moment.evidence.as_ref().filter(|note| !note.is_empty()) {
         text += &format!("  {}", wrong(&format!("✘{GLUE}{}", style.printable(note))));
+    }
+    if moment.is_needed {
+        text += &format!("  {}", style.dim("← needed".replace(' ', GLUE)));
     }
     if moment.has_bug {
         text += &format!("  {}", wrong(&BUG_MARK.replace(' ', GLUE)));

@@ -1,10 +1,11 @@
 //! Draws a small time line of a run with characters.
 
 use super::TerminalStyle;
+use super::story::GLUE;
 use crate::explanation::NodeNames;
 use crate::formatting::{abridged, format_time};
 use crate::story::Story;
-use crate::story::scene::{Condition, NodeStates, is_held_at, moved_first, node_of};
+use crate::story::scene::{Condition, NodeStates, is_held_at, moved_first};
 use interregnum_core::NodeId;
 use interregnum_sim::check::RoleLane;
 use interregnum_sim::run::outcome::Outcome;
@@ -17,6 +18,8 @@ const MAX_NAME_CHARS: usize = 12;
 const MAX_COLUMNS: usize = 72;
 /// The fewest columns from one label of the axis to the next.
 const MIN_LABEL_DISTANCE: usize = 9;
+const MINUTE_NS: u64 = 60_000_000_000;
+const HOUR_NS: u64 = 60 * MINUTE_NS;
 
 const RUNS: char = '─';
 const HELD: char = '━';
@@ -25,15 +28,19 @@ const NONE: char = '·';
 const DOWN: char = '░';
 const PARTLY_STOPPED: char = '▒';
 const PAUSED: char = '═';
-const CUT: char = '×';
+const SMALLER_SIDE: char = '×';
+const LARGER_SIDE: char = '┄';
+const PARTLY_SERVED: char = ':';
 const FAULT: char = '▄';
-const LEGEND: [(char, &str); 6] = [
+const LEGEND: [(char, &str); 8] = [
     (DOWN, "down"),
     (PARTLY_STOPPED, "partly stopped"),
     (PAUSED, "paused"),
-    (CUT, "has a cut link"),
+    (SMALLER_SIDE, "cut off"),
+    (LARGER_SIDE, "has a cut link"),
     (HANDED_OVER, "next holder"),
     (NONE, "none"),
+    (PARTLY_SERVED, "at times"),
 ];
 
 /// The columns of the time line.
@@ -61,8 +68,7 @@ impl Axis {
 
     fn labels(self) -> String {
         let shortest = self.column_ns.saturating_mul(MIN_LABEL_DISTANCE as u64);
-        let unit = [3_600, 60].map(|it| it * 1_000_000_000).into_iter().find(|it| shortest >= *it);
-        let unit = unit.unwrap_or(1);
+        let unit = [HOUR_NS, MINUTE_NS].into_iter().find(|unit| shortest > unit / 3).unwrap_or(1);
         let steps = (0..19).flat_map(|power| [1, 2, 5].map(|it| it * 10_u64.pow(power)));
         let step = steps.map(|it| it.saturating_mul(unit)).find(|step| *step >= shortest);
         let mut labels = "0s".to_owned();
@@ -72,7 +78,12 @@ impl Axis {
             if column == self.count - 1 {
                 break;
             }
-            labels = format!("{labels:<column$}{}", format_time(at_ns));
+            let label = match unit {
+                HOUR_NS => format!("{}h", at_ns / unit),
+                MINUTE_NS => format!("{}m", at_ns / unit),
+                _ => format_time(at_ns),
+            };
+            labels = format!("{labels:<column$}{label}");
         }
         labels
     }
@@ -92,7 +103,7 @@ pub(super) fn time_line(
         rows.push((&*history.name, node_row(axis, story, history)));
     }
     if !story.other_faults.is_empty() {
-        rows.push(("other faults", periods_row(axis, [' ', FAULT], &story.other_faults)));
+        rows.push(("other faults", faults_row(axis, &story.other_faults)));
     }
     let mut lanes = moved_first(&story.lanes(outcome));
     let lane_count = lanes.len();
@@ -104,7 +115,7 @@ pub(super) fn time_line(
     let outages = outcome.latency.outages.iter().chain(&outcome.latency.start_up);
     let outages = Vec::from_iter(outages.map(|outage| (outage.at_ns, outage.until_ns())));
     if !outcome.latency.outages.is_empty() {
-        rows.push(("service", periods_row(axis, [RUNS, NONE], &outages)));
+        rows.push(("service", service_row(axis, &outages)));
     }
     let name_of = |name: &str| style.printable(&abridged(name, MAX_NAME_CHARS));
     let width = rows.iter().map(|(name, _)| name_of(name).chars().count()).max().unwrap_or(0);
@@ -126,18 +137,49 @@ pub(super) fn time_line(
     if lane_count > MAX_LANE_ROWS {
         legend.push(format!("{MAX_LANE_ROWS} of {lane_count} roles"));
     }
-    if !legend.is_empty() {
-        text += &format!("  {:width$}  {}\n", "", style.dim(legend.join("   ")));
+    // The legend sets the time line apart from the story.
+    if legend.is_empty() {
+        text.push('\n');
+    } else {
+        let head = format!("  {:width$}  ", "");
+        let legend = Vec::from_iter(legend.iter().map(|item| item.replace(' ', GLUE)));
+        let legend = style.dim(legend.join(&format!("{GLUE}{GLUE} ")));
+        text += &style.wrapped(&head, head.len(), &legend).replace(GLUE, " ");
     }
     text
 }
 
-fn periods_row(axis: Axis, [outside, inside]: [char; 2], periods: &[(u64, u64)]) -> Vec<char> {
-    let mut cells = vec![outside; axis.count];
+fn faults_row(axis: Axis, periods: &[(u64, u64)]) -> Vec<char> {
+    let mut cells = vec![' '; axis.count];
     for (from_ns, to_ns) in periods {
-        cells[axis.columns(*from_ns, *to_ns)].fill(inside);
+        cells[axis.columns(*from_ns, *to_ns)].fill(FAULT);
     }
     cells
+}
+
+/// Only a column that lies wholly within an outage shows no service.
+fn service_row(axis: Axis, outages: &[(u64, u64)]) -> Vec<char> {
+    let mut cells = vec![RUNS; axis.count];
+    for (from_ns, to_ns) in outages {
+        let end = axis.column(to_ns.saturating_sub(1)) + 1;
+        for (column, cell) in cells[..end].iter_mut().enumerate().skip(axis.column(*from_ns)) {
+            let start_ns = axis.column_ns.saturating_mul(column as u64);
+            let is_whole =
+                *from_ns <= start_ns && start_ns.saturating_add(axis.column_ns) <= *to_ns;
+            *cell = if is_whole { NONE } else { PARTLY_SERVED };
+        }
+    }
+    cells
+}
+
+/// Returns the sign of a node while these links are cut. The larger side is that of a node with the fewest cut links.
+fn side_of(node: u8, cut: &[(u8, u8)]) -> Option<char> {
+    let count_of = |node: u8| cut.iter().filter(|(from, to)| [*from, *to].contains(&node)).count();
+    let ends = BTreeSet::from_iter(cut.iter().flat_map(|(from, to)| [*from, *to]));
+    let anchor = *ends.iter().min_by_key(|end| count_of(**end)).filter(|_| ends.contains(&node))?;
+    let reaches = |node: u8| !cut.contains(&(node, anchor)) && !cut.contains(&(anchor, node));
+    let has_side = ends.iter().filter(|end| reaches(**end)).count() > 1;
+    Some(if has_side && reaches(node) { LARGER_SIDE } else { SMALLER_SIDE })
 }
 
 /// Returns each change with the columns for which it lasts.
@@ -153,8 +195,8 @@ fn spread<T>(axis: Axis, changes: &[(u64, T)]) -> Vec<(Range<usize>, &T)> {
 fn node_row(axis: Axis, story: &Story, history: &NodeStates) -> Vec<char> {
     let mut cells = vec![RUNS; axis.count];
     for (columns, cut) in spread(axis, &story.links) {
-        if cut.iter().any(|(from, to)| [*from, *to].contains(&history.node)) {
-            cells[columns].fill(CUT);
+        if let Some(sign) = side_of(history.node, cut) {
+            cells[columns].fill(sign);
         }
     }
     for (columns, condition) in spread(axis, &history.conditions) {
@@ -184,7 +226,7 @@ fn lane_row(axis: Axis, lane: &RoleLane, names: &NodeNames) -> Vec<char> {
         if columns.start > 0 && holders[columns.start - 1].is_some() {
             cells[columns.start] = HANDED_OVER;
         }
-        let Some(node) = node_of(&lane.terms[index]) else { continue };
+        let Some(node) = lane.terms[index].node() else { continue };
         let label = Vec::from_iter(format!(" {} ", names.of_node(NodeId(node))).chars());
         if label.len() < columns.len() {
             cells[columns.start + 1..][..label.len()].copy_from_slice(&label);

@@ -93,16 +93,16 @@ impl Course {
         let all = self.runs.last()?.1;
         let runs = self.runs.iter().find(|point| point.0 >= at).map_or(all, |point| point.1);
         let advice = if runs > all / 2 {
-            "so a longer campaign may reach more"
+            "A longer campaign may reach more."
         } else {
-            "so the second half reached nothing new"
+            "The second half of the campaign reached nothing new."
         };
         let name =
             name.split_once(' ').map_or(name.clone(), |(system, id)| format!("{id} of {system}"));
         let time = format_time(at.saturating_add(1).saturating_mul(1_000_000_000));
         let all = format_count(all, "run");
         Some(format!(
-            "The last new thing came after about {} of {all} ({time}), {advice}: {kind} {name}",
+            "The last discovery was the {kind} {name}, after about {} of {all} ({time}). {advice}",
             format_number(runs)
         ))
     }
@@ -129,7 +129,8 @@ mod tests {
         };
         let mut course = part(6_000);
         assert!((20..=MAX_POINTS).contains(&course.runs.len()), "{}", course.runs.len());
-        assert!(course.describe().unwrap().ends_with("may reach more: probe rare of toy"));
+        let text = course.describe().unwrap();
+        assert!(text.contains("was the probe rare of toy") && text.ends_with("may reach more."));
         course.merge(&part(90));
         assert_eq!((course.runs.last(), course.probes["toy rare"]), (Some(&(9_999, 199_980)), 90));
         assert!(course.describe().unwrap().contains("of 199,980 runs (91s), so the second half"));

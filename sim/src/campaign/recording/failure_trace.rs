@@ -1,5 +1,7 @@
 //! Keeps the end of a failing run's trace, and the lines of its evidence, in a limited amount of memory.
 
+use super::followed_value::{FollowedValue, ValueOnNode};
+use super::hung_calls::{HungCall, HungCalls};
 use super::program_evidence::{EvidenceRequest, make_empty};
 use super::run_log::{LogCollector, LogLine, RunLog};
 use super::{FailureRecording, repeat_run, upper_half};
@@ -63,6 +65,12 @@ pub struct FailureTrace {
     /// What real programs have printed and undergone, each after its time and its node.
     #[doc(hidden)]
     pub outputs: Vec<(u64, NodeId, Activity)>,
+    /// For a hang of real programs, the first calls that were not served.
+    #[doc(hidden)]
+    pub hung_calls: Vec<HungCall>,
+    /// The nodes that the followed value has reached.
+    #[doc(hidden)]
+    pub arrivals: Vec<ValueOnNode>,
 }
 
 /// Takes the number of processes that have told activities.
@@ -107,14 +115,18 @@ pub fn trace_failure(
 }
 
 /// Like [`trace_failure`], for real programs. The trace has their outputs and waiting threads, and its run saves their evidence.
+/// It also shows the way of `value`, which is a number that a client has written.
 #[must_use]
 pub fn trace_servers(
     prepared: &dyn PreparedScenario,
     failed: &Outcome,
     evidence: Option<&EvidenceRequest>,
+    value: Option<&str>,
     monitor: &dyn Monitor,
 ) -> Option<FailureTrace> {
     let mut selector = LineSelector { tells_servers: true, ..LineSelector::new(failed, true) };
+    selector.hung_calls = failed.last_outage().map(|outage| HungCalls::since(outage.at_ns));
+    selector.value = value.map(FollowedValue::new);
     let evidence = evidence.filter(|request| make_empty(&request.folder).is_ok());
     selector.evidence_folder = evidence.map(|request| request.folder.clone());
     selector.wanted_cores = evidence.and_then(|request| request.cores);
@@ -146,6 +158,8 @@ fn trace_with(
         waiting_tasks: selector.waiting_tasks,
         log: selector.log.finish(),
         outputs: selector.outputs.into(),
+        hung_calls: selector.hung_calls.map(HungCalls::finish).unwrap_or_default(),
+        arrivals: selector.value.map(|value| value.arrivals).unwrap_or_default(),
         faults: selector.faults,
         power_failures: selector.power_failures,
         step_ends: selector.step_ends.into(),
@@ -191,6 +205,8 @@ pub(super) struct LineSelector {
     log: LogCollector,
     tells_servers: bool,
     outputs: VecDeque<(u64, NodeId, Activity)>,
+    hung_calls: Option<HungCalls>,
+    value: Option<FollowedValue>,
     evidence_folder: Option<PathBuf>,
     wanted_cores: Option<(NodeId, Span)>,
 }
@@ -262,7 +278,7 @@ impl LineSelector {
     fn add_output(&mut self, at_ns: u64, node: NodeId, activity: &Activity) {
         let output = match activity {
             Activity::Prints(text) => Activity::Prints(format!("{text:.MAX_OUTPUT_CHARS$}")),
-            Activity::Undergoes(_) => activity.clone(),
+            Activity::Exits(_) | Activity::Undergoes(_) => activity.clone(),
             _ => return,
         };
         if self.outputs.len() == MAX_OUTPUTS {
@@ -314,6 +330,9 @@ impl Recorder for LineSelector {
         self.log.add_activity(at_ns, &name, &activity);
         if self.tells_servers {
             self.add_output(at_ns, process.node, &activity);
+        }
+        if let Some(value) = &mut self.value {
+            value.add_activity(at_ns, process.node, &activity);
         }
         if changes_role(&activity) {
             self.last.extend(self.skipped.take());
@@ -406,6 +425,12 @@ impl Recorder for LineSelector {
     fn take_event(&mut self, line: TracedEvent) {
         if self.searches_causes {
             self.log.add_line(&line);
+        }
+        if let Some(calls) = &mut self.hung_calls {
+            calls.add_line(&line);
+        }
+        if let Some(value) = &mut self.value {
+            value.add_line(&line);
         }
         if !self.wants_latest && !self.is_turning_point(&line) {
             self.skipped = Some(line);

@@ -10,10 +10,12 @@
 
 mod failure_names;
 pub(crate) mod failure_trace;
+pub(crate) mod followed_value;
+pub(crate) mod hung_calls;
 mod neighbour;
 pub(crate) mod program_evidence;
 mod run_inputs;
-mod run_log;
+pub(crate) mod run_log;
 
 pub use failure_names::FailureNames;
 pub use failure_trace::{FailureTrace, trace_failure};

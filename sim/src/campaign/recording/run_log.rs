@@ -20,8 +20,23 @@ const MAX_ENTRY_CHARS: usize = 2_000;
 /// The most seeds that are tried for runs that pass, and the number of such runs that is enough.
 const MAX_COMPARED_SEEDS: u64 = 4;
 const COMPARED_RUNS: usize = 2;
-/// A printed line with one of these counts as a warning.
-const WARNING_WORDS: [&str; 7] = ["warn", "error", "fatal", "panic", "fail", "exception", "cannot"];
+/// A printed line with one of these is at least a warning.
+const WARNING_WORDS: [&str; 5] = ["warn", "error", "fail", "exception", "cannot"];
+/// The words with which common runtimes, sanitizers and servers begin to report their own end.
+const FATAL_WORDS: [&str; 12] = [
+    "panic",
+    "fatal",
+    "sigsegv",
+    "sigabrt",
+    "assertion",
+    "sanitizer: ",
+    "got signal",
+    "crashed by signal",
+    "segmentation fault",
+    "terminate called",
+    "unhandled exception",
+    "exception in thread",
+];
 
 /// The logs of all programs of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -62,6 +77,44 @@ pub enum LogKind {
     Call,
 }
 
+/// The severity of a line of a program.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Severity {
+    /// The line shows no trouble.
+    Ordinary,
+    /// The line mentions trouble, such as `Errors so far: 0`.
+    Warning,
+    /// The line reports an error.
+    Error,
+    /// The line reports why the program ends.
+    Fatal,
+}
+
+impl Severity {
+    /// Returns true if a printed line is [`Self::Fatal`]. This is cheap enough for each line of a run.
+    #[must_use]
+    pub fn is_fatal(text: &str) -> bool {
+        let text = text.to_ascii_lowercase();
+        FATAL_WORDS.iter().any(|words| text.contains(words))
+    }
+
+    /// Guesses the severity of a printed line from its words.
+    #[must_use]
+    pub fn of(text: &str) -> Self {
+        let start = format!("{text:.MAX_ENTRY_CHARS$}").to_lowercase();
+        let mut words = start.split(|it: char| !it.is_alphabetic());
+        if Self::is_fatal(text) {
+            Self::Fatal
+        } else if words.any(|word| word.ends_with("error") || word.ends_with("exception")) {
+            Self::Error
+        } else if WARNING_WORDS.iter().any(|word| start.contains(word)) {
+            Self::Warning
+        } else {
+            Self::Ordinary
+        }
+    }
+}
+
 /// A line that a program has printed or logged.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
@@ -88,8 +141,7 @@ impl<'a> LogLine<'a> {
         if let Some(level) = self.level {
             return level >= LogLevel::Warn;
         }
-        let start = format!("{:.MAX_ENTRY_CHARS$}", self.text).to_lowercase();
-        WARNING_WORDS.iter().any(|word| start.contains(word))
+        Severity::of(self.text) >= Severity::Warning
     }
 
     /// Returns its first words without digits. The lines of one statement of a program mostly have the same pattern.
@@ -113,7 +165,7 @@ impl LogCollector {
         if let Some(line) = LogLine::of(activity) {
             let kind = if line.is_warning() { LogKind::Warning } else { LogKind::Log };
             self.add(at_ns, process, kind, line.text);
-        } else if let Activity::Undergoes(what) = activity {
+        } else if let Activity::Exits(what) | Activity::Undergoes(what) = activity {
             self.add(at_ns, process, LogKind::Fault, what);
         }
     }

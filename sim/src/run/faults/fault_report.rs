@@ -10,6 +10,7 @@ use crate::run::outcome::{Caveat, FaultCount, ListedFault};
 use crate::run::plan::{CALM_FAULT, Plan};
 use crate::run::stored_text::Untested;
 use crate::run::traced::TracedFault;
+use crate::run::view::RunView;
 use crate::scenario::{AnyKind, ChaosKind, Scenario};
 use interregnum_core::Span;
 use litemap::LiteMap;
@@ -63,7 +64,7 @@ impl FaultReport<'_> {
     }
 
     /// Returns the faults in the order in which they began.
-    pub(in crate::run) fn begun(&self) -> Vec<TracedFault> {
+    pub(in crate::run) fn begun(&self, view: &RunView<'_>) -> Vec<TracedFault> {
         let faults = self.fault_states.iter().zip(&self.plan.faults).zip(self.effects);
         let mut begun = Vec::from_iter(faults.filter_map(|((state, planned), effects)| {
             Some(TracedFault {
@@ -74,6 +75,10 @@ impl FaultReport<'_> {
                 change: planned.change().cloned(),
                 has_effect: effects.count > 0,
                 whom: (self.describe)(&state.affected),
+                number: planned.id,
+                single_processes: view.single_processes_of(&state.affected),
+                clients: state.affected.clients.clone(),
+                cuts: state.affected.cuts(),
             })
         }));
         begun.sort_by_key(|fault| fault.at_ns);

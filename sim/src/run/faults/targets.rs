@@ -7,6 +7,7 @@ use crate::cluster::event::Client;
 use crate::cluster::rng::SeededRng;
 use crate::run::plan::random_nodes;
 use crate::run::timeline::LinkEnds;
+use crate::run::traced::Cut;
 use crate::run::view::RunView;
 use crate::scenario::{FileTarget, SeamTarget, Target, split_role_and_part};
 use crate::system::NodeKind;
@@ -32,6 +33,25 @@ impl ResolvedTarget {
 
     pub(super) fn ends(&self) -> LinkEnds {
         LinkEnds { nodes: self.nodes, clients: self.clients.clone() }
+    }
+
+    pub(super) fn cuts(&self) -> Vec<Cut> {
+        let mut cuts = Vec::new();
+        for links in merge_directions(&self.cut_links) {
+            let (from, to, is_two_way) = match links {
+                MergedLinks::Among(nodes) => (nodes, nodes, true),
+                MergedLinks::Between(some, others) => (some, others, true),
+                MergedLinks::OneWay { from, to } => (from, to, false),
+            };
+            cuts.push(Cut { from: from.into(), to: to.into(), is_two_way });
+        }
+        for (from, to) in &self.cut_client_links {
+            let is_two_way = self.cut_client_links.contains(&(to.clone(), from.clone()));
+            if !is_two_way || from.nodes.is_empty() {
+                cuts.push(Cut { from: from.clone(), to: to.clone(), is_two_way });
+            }
+        }
+        cuts
     }
 }
 
@@ -179,31 +199,37 @@ impl RunView<'_> {
     /// Describes nodes, single processes or links for people.
     pub(in crate::run) fn describe(&self, affected: &ResolvedTarget) -> String {
         if !affected.cut_links.is_empty() || !affected.cut_client_links.is_empty() {
-            let of_clients = affected.cut_client_links.iter().filter_map(|(from, to)| {
-                let is_two_way = affected.cut_client_links.contains(&(to.clone(), from.clone()));
-                match is_two_way {
-                    true => from.nodes.is_empty().then(|| format!("between {from} and {to}")),
-                    false => Some(format!("from {from} to {to}")),
-                }
-            });
-            return Vec::from_iter(describe_links(&affected.cut_links).chain(of_clients))
-                .join("; ");
+            let cuts = affected.cuts();
+            let words = Vec::from_iter(cuts.iter().map(|cut| cut.describe(&LinkEnds::to_string)));
+            return words.join("; ");
         }
+        let single_processes = self.single_processes_of(affected);
         let mut names = Vec::new();
         for node in affected.nodes.iter() {
-            let indices = self.cluster.processes_of(node);
-            let is_hit = |index: &usize| affected.process_indices.contains(index);
-            let hit_parts: Vec<_> =
-                indices.clone().filter(is_hit).map(|index| index - indices.start).collect();
-            if hit_parts.is_empty() || hit_parts.len() == indices.len() {
+            let hit = Vec::from_iter(single_processes.iter().filter(|it| it.node == node));
+            if hit.is_empty() {
                 names.push(node.to_string());
-            } else {
-                let name = |part: usize| self.system.parts().get(part).copied().unwrap_or_default();
-                names.extend(hit_parts.into_iter().map(|part| format!("{node}/{}", name(part))));
+            }
+            for process in hit {
+                let part = self.system.parts().get(usize::from(process.part.0));
+                names.push(format!("{node}/{}", part.copied().unwrap_or_default()));
             }
         }
         names.extend(affected.clients.iter().map(|client| format!("client {}", client.0)));
         names.join(", ")
+    }
+
+    /// Returns the processes that a fault hits, of the nodes whose other processes it spares.
+    pub(in crate::run) fn single_processes_of(&self, affected: &ResolvedTarget) -> Vec<ProcessId> {
+        let is_hit = |index: &usize| affected.process_indices.contains(index);
+        let mut processes = Vec::new();
+        for node in affected.nodes.iter() {
+            let indices = self.cluster.processes_of(node);
+            if !indices.clone().all(|index| is_hit(&index)) {
+                processes.extend(indices.filter(is_hit).map(|it| self.cluster.process_id(it)));
+            }
+        }
+        processes
     }
 
     /// Returns these nodes with all of their processes.
@@ -255,17 +281,4 @@ pub(in crate::run) fn merge_directions(cut_links: &[(NodeSet, NodeSet)]) -> Vec<
         }
     }
     merged
-}
-
-/// Describes cut links as the target of a fault: `between n2 and n0, n1`.
-fn describe_links(cut_links: &[(NodeSet, NodeSet)]) -> impl Iterator<Item = String> {
-    let list = LinkEnds::from;
-    let describe = move |links: MergedLinks| match links {
-        MergedLinks::Among(nodes) => format!("among {}", list(nodes)),
-        MergedLinks::Between(some, others) => {
-            format!("between {} and {}", list(some), list(others))
-        }
-        MergedLinks::OneWay { from, to } => format!("from {} to {}", list(from), list(to)),
-    };
-    merge_directions(cut_links).into_iter().map(describe)
 }

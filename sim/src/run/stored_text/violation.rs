@@ -89,6 +89,34 @@ impl<'t> Statement<'t> {
     }
 }
 
+/// Names the nodes in words that a run gives only as text, such as the sentences of checks.
+///
+/// Quoted parts stay as they are. So call this before the text is shortened, which may remove a closing quote.
+#[doc(hidden)]
+#[must_use]
+pub fn with_node_names(text: &str, name_of: &dyn Fn(NodeId) -> String) -> String {
+    let ends_word = |sign: char| !sign.is_alphanumeric() && !"._/#-…".contains(sign);
+    let mut named = String::new();
+    let mut quote = None;
+    let mut is_escaped = false;
+    for piece in text.split_inclusive(ends_word) {
+        let word = piece.trim_end_matches(ends_word).trim_end_matches('.');
+        match node_named(word).filter(|_| quote.is_none()) {
+            Some(node) => named = named + &name_of(node) + &piece[word.len()..],
+            None => named += piece,
+        }
+        for sign in piece.chars() {
+            match quote {
+                None if sign == '"' || sign == '`' => quote = Some(sign),
+                Some(open) if open == sign && !is_escaped => quote = None,
+                _ => {}
+            }
+            is_escaped = quote == Some('"') && sign == '\\' && !is_escaped;
+        }
+    }
+    named
+}
+
 /// Returns `None` unless the whole word is a node, such as `n3`.
 fn node_named(word: &str) -> Option<NodeId> {
     let node = NodeId(node_number(word)?);
@@ -155,6 +183,33 @@ impl Violation {
     pub fn statement(&self) -> Statement<'_> {
         let sentence = self.sentence();
         Statement::read(&self.invariant, sentence).unwrap_or(Statement::Check(sentence))
+    }
+
+    /// Returns [`Self::sentence`] with other names for its nodes. The words of a program or a machine stay as they are.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn describe(&self, name_of: &dyn Fn(NodeId) -> String) -> String {
+        let with_host = |node: NodeId, host: &str| {
+            let name = name_of(node);
+            if name == host { name } else { format!("{name} ({host})") }
+        };
+        match self.statement() {
+            Statement::Check(sentence) => {
+                // A quoted line comes last, and may have quotes of its own.
+                let (own, line) =
+                    sentence.split_at(sentence.find("it is `").unwrap_or(sentence.len()));
+                with_node_names(own, name_of) + line
+            }
+            Statement::Panic { process, message } => {
+                format!("{}: {message}", with_node_names(process, name_of))
+            }
+            Statement::Program { node, host, action } => {
+                format!("{} {action}", with_host(node, host))
+            }
+            Statement::Assertion { node, host, message } => {
+                format!("on {}, {message}", with_host(node, host))
+            }
+        }
     }
 
     /// Returns the lines of a program that the description quotes, oldest first.

@@ -19,9 +19,11 @@ pub(crate) struct LinkFault {
 
 /// Nodes and clients.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct LinkEnds {
-    pub(crate) nodes: NodeSet,
-    pub(crate) clients: Vec<Client>,
+pub struct LinkEnds {
+    /// The nodes.
+    pub nodes: NodeSet,
+    /// The clients of the workload.
+    pub clients: Vec<Client>,
 }
 
 impl LinkEnds {

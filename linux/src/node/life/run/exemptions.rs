@@ -3,10 +3,9 @@
 use super::Run;
 use crate::kernel::files::Record;
 use crate::node::description::exemptions::Exemptions;
-use crate::node::logs::{host_of, kind_of};
+use crate::node::logs::kind_of;
 use interregnum_core::{FileActivity, NodeId, NodeSet, Span};
 use interregnum_sim::scenario::{AnyKind, ChaosKind};
-use regex_lite::{Captures, Regex};
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Default)]
@@ -83,19 +82,10 @@ impl Run {
         let Some(first) = self.first_versions().values().next() else { return Vec::new() };
         let mut patterns = Vec::new();
         for pattern in &first.program.exemptions.known_failures {
-            let is_matched = message.is_some_and(|it| pattern.is_match(&self.with_hosts(it)));
+            let is_matched = message.is_some_and(|it| pattern.is_match(it));
             patterns.push((pattern.as_str().to_owned(), is_matched));
         }
         patterns
-    }
-
-    fn with_hosts(&self, message: &str) -> String {
-        let node = Regex::new(r"\bn(\d+)\b( \([a-z0-9-]+\))?").expect("a valid pattern");
-        let host = |found: &Captures<'_>| match found[1].parse().map(NodeId) {
-            Ok(node) if self.nodes.get(node).is_some() => host_of(node),
-            _ => found[0].to_owned(),
-        };
-        node.replace_all(message, host).into_owned()
     }
 
     pub(crate) fn exemption_notes(&self) -> Vec<String> {

@@ -5,7 +5,7 @@ use crate::explanation::NodeNames;
 use crate::formats::bars::chart::{BAD, DOWN, FAULT, GOOD, PAUSE, RULE};
 use crate::formats::bars::figure::{Figure, Paint, Span};
 use crate::formats::bars::{Bar, BarChart};
-use crate::story::values::fold_runs_of_nodes;
+use crate::story::node_names::fold_runs_of_nodes;
 use interregnum_core::NodeId;
 use interregnum_sim::check::HighlightKind;
 use interregnum_sim::run::outcome::Outcome;

@@ -22,7 +22,7 @@ use interregnum_core::{
     StableHash,
 };
 use interregnum_sim::check::{
-    CheckRule, CopyableRule, Failure, HighlightKind, Judge, Property, RoleLane, View,
+    CheckRule, CopyableRule, EventName, Failure, HighlightKind, Judge, Property, RoleLane, View,
 };
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
@@ -38,8 +38,8 @@ struct KnownLeader {
     epoch: Epoch,
     /// The last deadline that the client has heard. It may lead until its node's clock reaches this reading.
     deadline: Deadline,
-    /// The time at which the client first heard that it leads in this epoch.
-    elected_at: TrueTime,
+    /// The event in which the client first heard that it leads in this epoch.
+    election: EventName,
     /// The time at which the client last heard of a deadline.
     deadline_heard_at: TrueTime,
 }
@@ -121,11 +121,7 @@ impl LeaderCheck {
         );
         let remaining = leader.deadline.remaining(view.local_time(other.node));
         let failure = Failure::new(&SI1, summary)
-            .because(
-                leader.elected_at,
-                other.node,
-                format!("{other} heard that it leads in {}", leader.epoch),
-            )
+            .because_of(leader.election, format!("{other} heard that it leads in {}", leader.epoch))
             .because(
                 view.now(),
                 other.node,
@@ -151,7 +147,7 @@ impl LeaderCheck {
         let Some(((role, client), leader)) = removed else { return };
         let summary = format!("a service proposes to free {role} while {client} may lead it");
         let heard = format!("{client} heard that it leads in {}", leader.epoch);
-        let failure = Failure::new(&SI1, summary).because(leader.elected_at, client.node, heard);
+        let failure = Failure::new(&SI1, summary).because_of(leader.election, heard);
         judge.fail(failure.because(view.now(), client.node, format!("{change:?} is proposed")));
     }
 
@@ -181,8 +177,8 @@ impl LeaderCheck {
     /// client has left that epoch since, or if the deadline has passed on the node's clock.
     fn on_elected(
         &mut self,
-        client: ProcessId,
-        life: Life,
+        (client, life): (ProcessId, Life),
+        election: EventName,
         (role, epoch, deadline): (RoleId, Epoch, Deadline),
         view: View<'_, Process>,
         judge: &mut Judge,
@@ -215,7 +211,7 @@ impl LeaderCheck {
                 judge.highlight(Some(client.node), HighlightKind::Rose, summary);
                 self.end_overdue_terms(view);
                 self.terms.begin(role, client, epoch, now);
-                KnownLeader { epoch, deadline, elected_at: now, deadline_heard_at: now }
+                KnownLeader { epoch, deadline, election, deadline_heard_at: now }
             }
         };
         self.leaders.insert((role, client), leader);
@@ -427,7 +423,8 @@ impl CheckRule<Process> for LeaderCheck {
                 notice: Layers::Upper(Notice::Elected { life, role, epoch, until }),
                 ..
             } => {
-                self.on_elected(to, *life, (*role, *epoch, *until), view, judge);
+                let election = EventName::of(event, view.now());
+                self.on_elected((to, *life), election, (*role, *epoch, *until), view, judge);
             }
             // A client that contains its service as a library hears of its election in the same step.
             Event::Notified {
@@ -435,7 +432,8 @@ impl CheckRule<Process> for LeaderCheck {
                 notice: Layers::Upper(Notice::Elected { life, role, epoch, until }),
                 ..
             } if is_library(from, view) => {
-                self.on_elected(from, *life, (*role, *epoch, *until), view, judge);
+                let election = EventName::of(event, view.now());
+                self.on_elected((from, *life), election, (*role, *epoch, *until), view, judge);
             }
             Event::Notified {
                 from,

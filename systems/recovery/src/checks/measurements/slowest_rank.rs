@@ -92,7 +92,9 @@ impl Check<Process> for SlowestRank {
 
     fn finish(&mut self, _: View<'_, Process>, report: &mut Report) {
         let Some([rank, node, own, usual]) = self.slowest() else { return };
-        let words = format!("rank {rank} on {node} is slow: its steps take {own}, and not {usual}");
+        let words = format!(
+            "rank {rank} was slow while it ran on {node}: its steps took {own}, and not {usual}"
+        );
         report.highlight(None, HighlightKind::Fell, words);
     }
 

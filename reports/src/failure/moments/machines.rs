@@ -1,0 +1,173 @@
+//! Offers the steps of state machines: the evidence, the planted bug, the latest lost write, and their nearest causes.
+
+use super::{BUG_MARK_CHARS, FURTHER, FailureStory, NEAR_NS, ROW_CHARS};
+use crate::failure::evidence::PlacedEvidence;
+use crate::failure::selection::{Origin, rank_briefly};
+use crate::failure::steps::TraceStep;
+use crate::failure::wording::StepStyle;
+use crate::story::selection::REQUIRED;
+use crate::story::values::{cut, readable, round_times, with_closed_brackets, with_relative_times};
+use crate::story::{Moment, MomentKind, Story, debug_tree};
+use interregnum_sim::cluster::event::EventKind as Kind;
+use interregnum_sim::system::Wording;
+use std::collections::BTreeSet;
+
+/// The rows that a story should have at most.
+const MAX_ROWS: usize = 17;
+const MAX_LOOSE_EVIDENCE: usize = 2;
+/// The open call, and the state and the repeated step of three processes.
+const MAX_NOTES: usize = 7;
+/// The characters that are kept free for a change of state.
+const CHANGE_CHARS: usize = 60;
+
+/// What the search for steps knows about a failure.
+pub(in crate::failure) struct MachineFacts<'f> {
+    pub(in crate::failure) origin: &'f Origin<'f>,
+    pub(in crate::failure) evidence: &'f PlacedEvidence,
+    /// Returns the check's words about a step, if it is evidence.
+    pub(in crate::failure) note: &'f dyn Fn(usize) -> Option<String>,
+    /// True if the values of lower layers are left out.
+    pub(in crate::failure) folds: bool,
+    /// Sentences about the state at the failure.
+    pub(in crate::failure) notes: &'f [String],
+}
+
+impl FailureStory<'_, '_> {
+    pub(in crate::failure) fn tell_machines(mut self, facts: &MachineFacts<'_>) -> Story {
+        let narrator = self.narrator;
+        let all = &narrator.steps.all;
+        let is_folded = |index: &usize| facts.folds && all[*index].is_of_lower_layer();
+        let folded = BTreeSet::from_iter((0..all.len()).filter(is_folded));
+        let loses_write = |step: &TraceStep<'_>| {
+            let mut losses = step.lines.iter().filter(|line| line.kind == Kind::Forgotten);
+            losses.any(|loss| {
+                !facts.folds || narrator.lost_write(loss).wording != Wording::LowerLayer
+            })
+        };
+        let has_faults = !self.story.nodes.is_empty();
+        let is_told = |index: usize| {
+            use Kind::{Booted, ClockChanged, Crashed, Paused, Resumed};
+            let step = &all[index];
+            has_faults
+                && matches!(step.kind, Booted | ClockChanged | Crashed | Paused | Resumed)
+                && (step.lines.len() == 1 || facts.folds)
+                && !loses_write(step)
+        };
+        let mut ranking = rank_briefly(narrator.steps, facts.origin, &folded, &is_told);
+        // A lost write does its harm much later, so the direct causes of the evidence would use up the rows.
+        let losses = (0..all.len()).filter(|index| loses_write(&all[*index]));
+        if let Some(loss) = losses.max_by_key(|it| (all[*it].is_on(&self.violation.nodes), *it))
+            && !ranking.needed.contains(&loss)
+        {
+            ranking.further.retain(|index| *index != loss);
+            ranking.further.insert(0, loss);
+        }
+        for index in &ranking.needed {
+            self.offer_step(*index, REQUIRED, facts);
+            self.times.push(all[*index].first().at_ns);
+        }
+        for (place, index) in ranking.further.iter().enumerate() {
+            self.offer_step(*index, FURTHER + place, facts);
+        }
+        let mut unshown = facts.evidence.unshown(&ranking.needed.iter().copied().collect());
+        unshown.retain(|(.., text)| !self.new_words(text).is_empty());
+        for (at_ns, node, text) in unshown.into_iter().rev().take(MAX_LOOSE_EVIDENCE) {
+            let words = self.new_words(text);
+            let what = if node.is_empty() { words } else { format!("{node}: {words}") };
+            self.add(REQUIRED, (at_ns, usize::MAX), what).moment.evidence = Some(String::new());
+        }
+        self.rank_faults(&|_, _| false);
+        self.mark_first_replica(&ranking.needed);
+        let notes = facts.notes.iter().take(MAX_NOTES).map(|note| self.shortened(note)).collect();
+        self.finish(MAX_ROWS, notes)
+    }
+
+    /// Returns the index of the first moment that the system has told at the time of a step, if possible about its node.
+    fn told_at(&self, step: &TraceStep<'_>) -> Option<usize> {
+        let is_told = |it: &Moment| it.kind == MomentKind::System && it.at_ns == step.first().at_ns;
+        let told = (0..self.offers.len()).filter(|index| is_told(&self.offers[*index].moment));
+        told.min_by_key(|index| {
+            step.node.is_none_or(|node| !self.offers[*index].nodes.contains(node))
+        })
+    }
+
+    /// If only a lower layer acts in the step, the system's words for that time stand for it.
+    fn offer_step(&mut self, index: usize, rank: usize, facts: &MachineFacts<'_>) {
+        let step = &self.narrator.steps.all[index];
+        let at_ns = step.first().at_ns;
+        let evidence = (facts.note)(index).map(|note| self.new_words(&note));
+        let taken = evidence.as_ref().map_or(0, |note| note.chars().count())
+            + if step.has_bug() { BUG_MARK_CHARS } else { 0 };
+        let max_chars = (if taken > 0 { 3 } else { 2 } * ROW_CHARS).saturating_sub(taken);
+        let is_stop = |offer: &super::Offer<'_>| {
+            let hits = step.node.is_some_and(|node| offer.nodes.contains(node));
+            offer.moment.kind == MomentKind::Fault && offer.moment.at_ns == at_ns && hits
+        };
+        let cause = self.offers.iter().position(is_stop).filter(|_| step.is_disturbance());
+        let offer = match self.told_at(step).filter(|_| facts.folds && step.is_of_lower_layer()) {
+            Some(told) => &mut self.offers[told],
+            None => {
+                let what = self.describe_step(index, max_chars, facts.folds);
+                self.add(rank, (at_ns, index), what)
+            }
+        };
+        offer.raise_to(rank);
+        offer.moment.has_bug |= step.has_bug();
+        offer.moment.evidence = evidence.or(offer.moment.evidence.take());
+        offer.moment.cause = cause.or(offer.moment.cause);
+    }
+
+    fn describe_step(&self, index: usize, max_chars: usize, folds: bool) -> String {
+        let narrator = self.narrator;
+        let step = &narrator.steps.all[index];
+        // If the system words its messages, its changes of state are rarely needed.
+        let has_own_words =
+            self.trace.events.iter().any(|it| matches!(it.wording, Wording::Words(_)));
+        let is_telling = !has_own_words || step.has_bug() || step.lines.len() == 1;
+        let is_folded = folds && step.first().wording == Wording::LowerLayer;
+        let mut change = String::new();
+        if is_telling && !is_folded && step.retold().is_none() {
+            change = debug_tree::describe(&step.changes(), &narrator.names);
+            change = narrator.readable(&change, step.lines[step.lines.len() - 1]);
+        }
+        let subject = narrator.nodes.of_actor(step.actor());
+        let mut style = StepStyle::BRIEF;
+        style.folds = folds;
+        style.max_chars =
+            max_chars.saturating_sub(subject.len() + change.chars().count().min(CHANGE_CHARS));
+        let words = format!("{subject} {}", narrator.describe(index, style));
+        if change.is_empty() {
+            return words;
+        }
+        let room = max_chars.saturating_sub(words.chars().count() + 3).max(CHANGE_CHARS);
+        format!("{words} [{}]", with_closed_brackets(cut(&change, room, &narrator.names)))
+    }
+
+    /// Returns the words of a piece of evidence, or none if the sentence of the failure has them.
+    fn new_words(&self, evidence: &str) -> String {
+        let sentence = round_times(&readable(self.violation.sentence()));
+        if sentence.contains(evidence) { String::new() } else { self.shortened(evidence) }
+    }
+
+    fn shortened(&self, text: &str) -> String {
+        let text = self.narrator.nodes.with_processes(&with_relative_times(text.trim(), None));
+        cut(&text, 2 * ROW_CHARS - 10, &self.narrator.names)
+    }
+
+    /// Each replica repeats a bug of a replicated state machine. The system tells the first time, so the mark moves there.
+    fn mark_first_replica(&mut self, needed: &[usize]) {
+        let all = &self.narrator.steps.all;
+        let Some(marked) = needed.iter().copied().find(|index| all[*index].has_bug()) else {
+            return;
+        };
+        let earlier = all[..marked].iter().rev().filter(|step| step.has_bug());
+        let mut replicas = earlier.take_while(|step| {
+            step.actor() != all[marked].actor() && step.last_ns() + NEAR_NS > all[marked].last_ns()
+        });
+        let Some(told) = replicas.find_map(|step| self.told_at(step)) else { return };
+        for (index, offer) in self.offers.iter_mut().enumerate() {
+            offer.moment.has_bug = index == told;
+        }
+        self.offers[told].raise_to(REQUIRED);
+    }
+}

@@ -1,0 +1,64 @@
+//! Offers the way of a lost or stale value: the servers that have got it, and whether they have made it durable.
+
+use super::{FailureStory, RELATED};
+use crate::formatting::{format_length, printable_text};
+use crate::story::fault_kinds::ends_processes;
+use interregnum_core::NodeSet;
+use interregnum_sim::run::outcome::Violation;
+
+/// A shorter number is in too many bytes by chance.
+const MIN_DIGITS: usize = 4;
+const MAX_ARRIVALS: usize = 4;
+
+/// Returns the number that the last write of the evidence has, if a later read is the failure.
+pub(in crate::failure) fn followed_value(violation: &Violation) -> Option<&str> {
+    let (read, earlier) = violation.evidence.split_last()?;
+    let of_clients = earlier.iter().filter(|it| it.node.is_none() && read.node.is_none());
+    let words = of_clients
+        .flat_map(|it| it.what.split(|sign: char| !sign.is_alphanumeric() && sign != '.'));
+    let numbers = words.filter(|word| word.len() >= MIN_DIGITS && word.parse::<u64>().is_ok());
+    // A stale read names the older value, and a read that lacks an element names that element.
+    numbers.max_by_key(|number| !read.what.contains(number))
+}
+
+impl FailureStory<'_, '_> {
+    /// Returns a sentence about the servers that the value has not reached.
+    pub(super) fn offer_way_of_value(&mut self) -> Option<String> {
+        let value = followed_value(self.violation)?;
+        let servers = self.servers();
+        let arrivals =
+            Vec::from_iter(self.trace.arrivals.iter().filter(|it| servers.contains(it.node)));
+        let first = arrivals.first()?;
+        for arrival in arrivals.iter().take(MAX_ARRIVALS) {
+            let (host, sender) = (self.host(arrival.node), self.host(arrival.from));
+            let mut words = format!("{host} gets {value} from {sender}");
+            let mut stops =
+                self.trace.faults.iter().filter(|it| ends_processes(it) && it.has_effect);
+            let stop =
+                stops.find(|it| it.at_ns >= arrival.at_ns && it.nodes.contains(arrival.node));
+            let is_in_time = |at_ns: &u64| stop.is_none_or(|stop| *at_ns <= stop.at_ns);
+            let writes = arrival.writes.iter().filter(|write| is_in_time(&write.at_ns));
+            // The value may also be in a log that is never synced.
+            if let Some(write) = writes.min_by_key(|write| write.sync_ns.unwrap_or(u64::MAX)) {
+                words += &format!(", and writes it to `{}`; ", printable_text(&write.path));
+                words += &match write.sync_ns.filter(is_in_time) {
+                    Some(sync_ns) if sync_ns == write.at_ns => "a sync begins at once".to_owned(),
+                    Some(sync_ns) => {
+                        format!("a sync begins {} later", format_length(sync_ns - write.at_ns))
+                    }
+                    None if stop.is_some() => "no sync follows before the node stops".to_owned(),
+                    None => "no sync follows".to_owned(),
+                };
+            }
+            self.involved.insert(arrival.node);
+            self.times.push(arrival.at_ns);
+            self.add(RELATED, (arrival.at_ns, usize::MAX - 3), words);
+        }
+        let reached = NodeSet::from_iter(arrivals.iter().map(|arrival| arrival.node));
+        let kind = self.kinds.iter().find(|kind| kind.nodes.contains(first.node))?;
+        let hosts =
+            Vec::from_iter(kind.nodes.difference(reached).iter().map(|node| self.host(node)));
+        (!hosts.is_empty())
+            .then(|| format!("No read of {} has {value} as text.", hosts.join(" or ")))
+    }
+}
