@@ -273,7 +273,9 @@ fn the_first_command_of_the_readme_fits_40_rows_and_names_no_ids() {
 #[ignore = "needs several seconds"]
 fn a_story_leaves_out_routine_and_does_not_put_a_rank_on_its_former_node() {
     let text = output(&["replay", "scenarios/election/leader-pauses-register.json", "--steps"]);
-    assert!((1..=4).contains(&text.matches("the resource refuses").count()), "{text}");
+    assert!(!text.contains("the resource refuses"), "{text}");
+    let text = output(&["replay", "scenarios/election/artemis-4344.json", "--steps"]);
+    assert!(text.contains("the resource refuses"), "{text}");
     let text = output(&["run", "scenarios/recovery/shrinks-and-grows.json"]);
     assert_in_order(&text, &["rank 3 moves to n3", "rank 3 was slow while it ran on n0"]);
 }
