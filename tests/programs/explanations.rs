@@ -274,3 +274,23 @@ fn a_lost_element_is_followed_from_its_write_to_the_read_that_lacks_it() {
     assert_has(&story, &format!("lacks {element}"));
     assert_has(&story, &format!("No read of db-1 has {element} as text."));
 }
+
+#[test]
+fn the_hang_of_a_lock_begins_with_its_last_holder() {
+    // Only the first client ever gets the lock, and only until its restart.
+    let script = "[ ! -e started -a $(uname -n) = client-0 ] || export TAKEN=1; touch started; exec sh {here}/lock.sh";
+    let folder = Folder::with_client(&["sh", "-c", script]);
+    folder.edit("p.json", |file| file["client"]["count"] = json!(2));
+    let cases = r#"*'"release"'*) reply='"type":"release_ok"' ;;
+        *'"acquire"'*) reply='"type":"acquire_ok"'; [ -z "$TAKEN" ] || reply='"type":"error","code":11' ;;
+        *'"add"'*)"#;
+    folder.write("lock.sh", include_str!("client.sh").replace(r#"*'"add"'*)"#, cases));
+    let crash = json!({ "at": "500ms", "for": "10ms", "crash": { "target": "client-0" } });
+    let fields = json!({
+        "duration": "1s", "faults": [crash], "settings": { "recovery": "1s" },
+        "workload": { "name": "lock" },
+    });
+    let printed = folder.run_with(3, fields, 1);
+    assert_has(&printed, "client-0 crashes");
+    assert_has(&printed, "lock: the term of client-0 ends");
+}

@@ -8,6 +8,7 @@ use super::words::{Words, end_ns};
 use crate::formatting::format_length;
 use interregnum_core::{NodeId, NodeSet};
 use interregnum_sim::check::{HolderTerm, RoleLane};
+use interregnum_sim::run::outcome::Observed;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A shorter time without a leader is not mentioned.
@@ -48,8 +49,28 @@ pub(super) fn offers<'c>(
             offer.pattern.clear();
             offers.push(offer);
         }
+        offers.extend(last_vacancy(words, lane, causes));
     }
     offers
+}
+
+/// Returns the end of the last term of a run that has stalled, such as that of a lock.
+fn last_vacancy<'c>(
+    words: Words<'_>,
+    lane: &RoleLane,
+    causes: &Causes<'_, '_>,
+) -> Option<Offer<'c>> {
+    let end_ns = end_ns(words.outcome);
+    let term = lane.terms.last().filter(|_| words.outcome.observed == Observed::Stalled)?;
+    let (at_ns, why) = term.ended.as_ref().filter(|(at_ns, _)| at_ns + MIN_OUTAGE_NS <= end_ns)?;
+    let (holder, length) = (words.holder(term), format_length(end_ns - at_ns));
+    let what = format!(
+        "{}: the term of {holder} ends ({why}), and none follows in the last {length}",
+        lane.name
+    );
+    let mut offer = Offer { begins_hang: true, ..offer_of(lane, term, *at_ns, what) };
+    offer.moment.cause = causes.at(*at_ns, nodes_of(term)).map(|(index, _)| index);
+    Some(offer)
 }
 
 fn offers_of_leaders<'c>(

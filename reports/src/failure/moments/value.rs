@@ -1,6 +1,6 @@
 //! Offers the way of a lost or stale value: the servers that have got it, and whether they have made it durable.
 
-use super::{FailureStory, RELATED};
+use super::{FailureStory, NEAR_NS, RELATED};
 use crate::formatting::{format_length, printable_text};
 use crate::story::fault_kinds::ends_processes;
 use interregnum_core::NodeSet;
@@ -28,7 +28,9 @@ impl FailureStory<'_, '_> {
         let servers = self.servers();
         let arrivals =
             Vec::from_iter(self.trace.arrivals.iter().filter(|it| servers.contains(it.node)));
-        let first = arrivals.first()?;
+        // A workload may write a value several times, and only its first way is known.
+        let written = self.violation.evidence.iter().find(|it| it.what.contains(value))?;
+        let first = arrivals.first().filter(|first| first.at_ns + NEAR_NS >= written.at_ns)?;
         for arrival in arrivals.iter().take(MAX_ARRIVALS) {
             let (host, sender) = (self.host(arrival.node), self.host(arrival.from));
             let mut words = format!("{host} gets {value} from {sender}");
