@@ -133,6 +133,6 @@ mod tests {
         assert!(text.contains("was the probe rare of toy") && text.ends_with("may reach more."));
         course.merge(&part(90));
         assert_eq!((course.runs.last(), course.probes["toy rare"]), (Some(&(9_999, 199_980)), 90));
-        assert!(course.describe().unwrap().contains("of 199,980 runs (91s), so the second half"));
+        assert!(course.describe().unwrap().contains("of 199,980 runs (91s). The second half"));
     }
 }
