@@ -39,7 +39,7 @@ fn play_until(page: &Page, words: &str) {
 fn a_failover_can_be_played() {
     let chromium = Chromium::start();
     let (_out, page) = open(&chromium, "leadership/failover.json", View::default());
-    assert_eq!(page.text(MOMENT), "n0 loses power");
+    assert_eq!(page.text(MOMENT), "n0 loses power, for 4s");
     assert_eq!(page.text(NODES), "n0 down | n1 runs | n2 runs");
     page.press("ArrowLeft");
     assert_eq!(page.text(NODES), "n0 runs role 0 | n1 runs | n2 runs");
