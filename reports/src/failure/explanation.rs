@@ -446,7 +446,8 @@ impl Explanation {
             }
         } else if background.chronicle.is_some() {
             let mut story = story.with_whole_run(offers);
-            let (at_ns, what) = (violation.at_ns, explanation.sentence.clone());
+            let at_ns = violation.at_ns;
+            let what = explanation.sentence.clone();
             story.moments.push(Moment {
                 at_ns,
                 what,

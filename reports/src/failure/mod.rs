@@ -215,7 +215,7 @@ impl<'i> Investigation<'i> {
         let &Self { system, scenario, monitor, .. } = self;
         let affords_further_runs = system.profile().affords_further_runs;
         let reduced = result.as_ref().and_then(|result| result.as_ref().ok());
-        let explained = reduced.filter(|_| !self.explains_original);
+        let explained = if self.explains_original { None } else { reduced };
         let is_recorded_by_trace = self.tells_servers()
             && (run.recording.is_some()
                 || (explained.is_none() && run.outcome.observed != Observed::Held));

@@ -218,8 +218,10 @@ impl Story {
         // A long series is easier to read as one moment than in parts.
         // The stories of earlier releases have no series, and tell the length of a fault only by its end.
         let has_series = self.moments.iter().any(|moment| moment.series.is_some());
-        for offer in offers.iter_mut().filter(|_| has_series) {
-            offer.rank.take_if(|rank| *rank > REPEAT + MAX_UNFOLDED);
+        if has_series {
+            for offer in &mut offers {
+                offer.rank.take_if(|rank| *rank > REPEAT + MAX_UNFOLDED);
+            }
         }
         select(&offers, room, size)
     }

@@ -117,7 +117,7 @@ impl Names<'_> {
     /// Returns the name of a process on its node, if nodes have several.
     pub(crate) fn part_of(self, actor: &str) -> Option<&'static str> {
         let part = self.parts.get(usize::from(part_number(actor)?));
-        part.copied().filter(|_| self.parts.len() > 1)
+        if self.parts.len() > 1 { part.copied() } else { None }
     }
 
     /// Names the process with which the text of an exit begins, as in `p1 ended life 2`.

@@ -61,7 +61,10 @@ fn last_vacancy<'c>(
     causes: &Causes<'_, '_>,
 ) -> Option<Offer<'c>> {
     let end_ns = end_ns(words.outcome);
-    let term = lane.terms.last().filter(|_| words.outcome.observed == Observed::Stalled)?;
+    if words.outcome.observed != Observed::Stalled {
+        return None;
+    }
+    let term = lane.terms.last()?;
     let (at_ns, why) = term.ended.as_ref().filter(|(at_ns, _)| at_ns + MIN_OUTAGE_NS <= end_ns)?;
     let (holder, length) = (words.holder(term), format_length(end_ns - at_ns));
     let what = format!(

@@ -103,8 +103,10 @@ impl FailureStory<'_, '_> {
             let hits = step.node.is_some_and(|node| offer.nodes.contains(node));
             offer.moment.kind == MomentKind::Fault && offer.moment.at_ns == at_ns && hits
         };
-        let cause = self.offers.iter().position(is_stop).filter(|_| step.is_disturbance());
-        let offer = match self.told_at(step).filter(|_| facts.folds && step.is_of_lower_layer()) {
+        let cause = if step.is_disturbance() { self.offers.iter().position(is_stop) } else { None };
+        let is_folded = facts.folds && step.is_of_lower_layer();
+        let told = if is_folded { self.told_at(step) } else { None };
+        let offer = match told {
             Some(told) => &mut self.offers[told],
             None => {
                 let what = self.describe_step(index, max_chars, facts.folds);

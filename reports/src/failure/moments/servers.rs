@@ -51,8 +51,8 @@ impl FailureStory<'_, '_> {
         // A dump begins with its cause, and a traceback ends with it. A command ends with its verdict.
         let fatal = lines.iter().position(|line| Severity::of(line.2) == Severity::Fatal);
         let error = lines.iter().rposition(|line| Severity::of(line.2) == Severity::Error);
-        let index =
-            fatal.or(error).filter(|_| self.servers().contains(lines[last].1)).unwrap_or(last);
+        let is_server = self.servers().contains(lines[last].1);
+        let index = if is_server { fatal.or(error).unwrap_or(last) } else { last };
         let mut text = without_time(lines[index].2).to_owned();
         if text.ends_with(':') && index < last {
             text = format!("{text} {}", lines[index + 1].2.trim());

@@ -32,7 +32,8 @@ impl FailureStory<'_, '_> {
         let written = self.violation.evidence.iter().find(|it| it.what.contains(value))?;
         let first = arrivals.first().filter(|first| first.at_ns + NEAR_NS >= written.at_ns)?;
         for arrival in arrivals.iter().take(MAX_ARRIVALS) {
-            let (host, sender) = (self.host(arrival.node), self.host(arrival.from));
+            let host = self.host(arrival.node);
+            let sender = self.host(arrival.from);
             let mut words = format!("{host} gets {value} from {sender}");
             let mut stops =
                 self.trace.faults.iter().filter(|it| ends_processes(it) && it.has_effect);

@@ -176,7 +176,10 @@ fn service_row(axis: Axis, outages: &[(u64, u64)]) -> Vec<char> {
 fn side_of(node: u8, cut: &[(u8, u8)]) -> Option<char> {
     let count_of = |node: u8| cut.iter().filter(|(from, to)| [*from, *to].contains(&node)).count();
     let ends = BTreeSet::from_iter(cut.iter().flat_map(|(from, to)| [*from, *to]));
-    let anchor = *ends.iter().min_by_key(|end| count_of(**end)).filter(|_| ends.contains(&node))?;
+    if !ends.contains(&node) {
+        return None;
+    }
+    let anchor = *ends.iter().min_by_key(|end| count_of(**end))?;
     let reaches = |node: u8| !cut.contains(&(node, anchor)) && !cut.contains(&(anchor, node));
     let has_side = ends.iter().filter(|end| reaches(**end)).count() > 1;
     Some(if has_side && reaches(node) { LARGER_SIDE } else { SMALLER_SIDE })
