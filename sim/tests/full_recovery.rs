@@ -220,6 +220,13 @@ fn a_cluster_serves_at_least_half_as_many_calls_as_a_fresh_one() {
 }
 
 #[test]
+fn a_lossy_network_does_not_hide_a_slow_cluster() {
+    let restart = json!({ "at": "1s", "for": "100ms", "crash": { "target": "all" } });
+    let fields = json!({ "faults": [restart], "network": { "loss": "1%" } });
+    assert_fails(Defect::SlowAfterRestart, fields, "a fresh cluster serves at least");
+}
+
+#[test]
 fn a_failover_takes_at_most_three_times_as_long_as_in_a_fresh_cluster() {
     let restart = json!({ "at": "1s", "for": "100ms", "crash": { "target": "all" } });
     let probe = json!({ "at": "6s", "crash": { "target": { "node": 2 } } });

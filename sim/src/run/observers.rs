@@ -12,7 +12,7 @@ use crate::cluster::{Cluster, ReachedAssertion, TraceMark};
 use crate::run::chronicle::{Chronicle, Entry};
 use crate::run::highlights::Highlights;
 use crate::run::latency::{Answer, CALL_KINDS, Latency, LatencyWatch};
-use crate::run::service::{ClientService, ServiceTracker};
+use crate::run::service::{ClientService, SERVED_UNDER_LOSS, ServiceTracker};
 use crate::run::trace::{Meaning, Tracer, describe_fault_start};
 use crate::system::{EndOfClaims, Moments, Storyteller, Wording};
 use interregnum_core::{Fingerprint, FingerprintHasher, Machine, NodeId, NodeSet, ProcessId};
@@ -556,6 +556,7 @@ impl<'r, M: Machine> Observers<'r, M> {
             extra_counts.extend(check.counts());
         }
         extra_counts.push(("served", self.service.served_count));
+        extra_counts.push((SERVED_UNDER_LOSS, self.service.served_under_loss));
         extra_counts.push((WALL_CLOCK_READ, self.wall_clock_read));
         nonzero_counts(&self.event_counts, &self.probe_counts, &extra_counts)
     }

@@ -43,6 +43,22 @@ fn operations_cost_what_is_published() {
     assert_eq!(cost("100%", "values_written"), (4 * 2, 2 * 2 * 3));
 }
 
+/// A fresh cluster serves much faster in its calm phase, because the network then stops losing messages.
+#[test]
+fn a_lossy_network_is_no_damage_of_the_cluster() {
+    let fields = json!({
+        "cluster": { "nodes": 1 },
+        "network": { "delay": { "min": "100us", "mean": "100us", "max": "100us" }, "loss": "10%" },
+        "disks": { "sync": { "min": "250us", "mean": "1ms", "max": "10ms" } },
+        "clocks": { "rate_ppm": 0 },
+        "duration": "10s",
+        "faults": [{ "at": "5s", "for": "2.5s", "clog": { "target": { "node": 0 } } }],
+    });
+    for seed in 0..10 {
+        held(&scenario_of("register", &fields), seed);
+    }
+}
+
 /// The text of a failure and the time line give each fault the same number.
 #[test]
 fn a_failure_and_the_time_line_number_faults_alike() {

@@ -23,6 +23,9 @@ const OUTAGE_FACTOR: u64 = 3;
 /// Rates are compared only if a fresh cluster serves so many calls in the same time. Fewer are a matter of chance.
 const MIN_CALLS: u64 = 30;
 
+/// The name under which a run counts the calls that were served while its network still lost messages.
+pub(crate) const SERVED_UNDER_LOSS: &str = "served_under_loss";
+
 /// Returns the target of the probe with this number. The roles take turns.
 pub(crate) fn probed_node(recovery: &FullRecovery, number: u64) -> Target {
     match number.checked_rem(recovery.roles.len() as u64).and_then(|it| usize::try_from(it).ok()) {
@@ -72,9 +75,15 @@ impl Comparison {
             let ready_ns =
                 *ready_ns.insert(outcome.calm_began_ns().saturating_sub(duration.as_nanos()));
             let started_ns = outcome.latency.start_up.map_or(ready_ns, |start| start.until_ns());
-            let served = outcome.counts.get("served").copied().unwrap_or(0);
+            // The calm phase loses no messages, so its faster service must not set the standard for a lossy network.
+            let (count_name, until_ns) = if scenario.network.loss.as_ppm() > 0 {
+                (SERVED_UNDER_LOSS, outcome.calm_began_ns())
+            } else {
+                ("served", outcome.virtual_ns)
+            };
+            let served = outcome.counts.get(count_name).copied().unwrap_or(0);
             let served_in_length = u128::from(served) * u128::from(length.as_nanos())
-                / u128::from(outcome.virtual_ns.saturating_sub(started_ns).max(1));
+                / u128::from(until_ns.saturating_sub(started_ns).max(1));
             fewest = fewest.min(u64::try_from(served_in_length).unwrap_or(u64::MAX));
             if served.min(fewest) < MIN_CALLS || fewest <= served_count.saturating_mul(RATE_FACTOR)
             {

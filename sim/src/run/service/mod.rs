@@ -60,7 +60,7 @@ mod healthy_core;
 mod slow_faults;
 mod updates;
 
-pub(crate) use fresh_cluster::{Comparison, RunFresh, probed_node};
+pub(crate) use fresh_cluster::{Comparison, RunFresh, SERVED_UNDER_LOSS, probed_node};
 pub(crate) use healthy_core::RequiredNodes;
 
 use crate::check::{Failure, Property, PropertyCounts, Remark, Report, View};
@@ -180,6 +180,8 @@ pub(crate) struct ServiceTracker<'r, M: Machine> {
     longest_wait_with_quorum: Outage,
     /// The number of answers that served their clients.
     pub(crate) served_count: u64,
+    /// The number of such answers before the calm phase, if the system recovers fully and its network loses messages.
+    pub(crate) served_under_loss: u64,
     /// The clients that have made a call.
     pub(crate) clients: LiteMap<Client, ClientService>,
     /// True until a client is served, or until a fault stops a process or cuts a link.
@@ -222,6 +224,7 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
             waiting_with_quorum_since: None,
             longest_wait_with_quorum: Outage::default(),
             served_count: 0,
+            served_under_loss: 0,
             clients: LiteMap::new_vec(),
             is_starting: true,
             waiting_since: None,
@@ -325,6 +328,11 @@ impl<'r, M: Machine> ServiceTracker<'r, M> {
                 self.slow_faults.on_end(None);
                 self.measure_updates(now);
                 self.updates.on_calm(now);
+                let has_loss =
+                    self.guarantee.as_ref().is_some_and(|it| it.network_loss.as_ppm() > 0);
+                if has_loss && self.aftermath.is_some() {
+                    self.served_under_loss = self.served_count;
+                }
                 self.stop_judging(now);
                 vec![Place::Everywhere]
             }
