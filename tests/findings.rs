@@ -123,3 +123,53 @@ fn a_finding_that_is_set_aside_fails_no_run_and_passes_none() {
     assert!(in_one_row(&text).contains("which is set aside"), "{text}");
     assert_eq!(folder.read_json("out/fuzz.json")["seeds"], 1, "the finding is not retried");
 }
+
+#[test]
+fn a_finding_stays_open_while_another_file_shows_it() {
+    let folder = Folder::new();
+    with_limit(&folder, 100);
+    folder.write("other.json", folder.read_json("limit.json"));
+    let night = |seed: u32| {
+        folder.run(&format!(
+            "fuzz limit.json other.json --seeds 1 --seed {seed} --reduction 0% --out out"
+        ))
+    };
+    assert_eq!(night(1).0, Some(1));
+    let id = only_finding(&folder);
+    with_limit(&folder, 20_000);
+    let (_, text, _) = night(2);
+    // The earlier run of `other.json` is retried before any new seed.
+    let document = folder.read_json("out/fuzz.json");
+    let replay = document["findings"][0]["replay"].as_str().unwrap();
+    assert!(replay.contains(&format!("{id}/scenario.json")) && !text.contains("Closed"), "{text}");
+}
+
+#[test]
+fn a_changed_limit_starts_a_new_campaign() {
+    let folder = Folder::new();
+    for (limit, expected) in [(20_000, 0), (100, 1)] {
+        with_limit(&folder, limit);
+        let (_, text, error) =
+            folder.run("fuzz limit.json --seeds 1 --seed 1 --resume --reduction 0% --out out");
+        let findings = folder.read_json("out/fuzz.json")["findings"].as_array().unwrap().len();
+        assert_eq!(findings, expected, "{text}{error}");
+    }
+}
+
+#[test]
+fn a_limit_that_is_set_aside_hides_no_other_limit() {
+    let folder = Folder::new();
+    with_limit(&folder, 100);
+    let mut scenario = folder.read_json("limit.json");
+    scenario["expect"]["unserved"] = "100ms".into();
+    folder.write("limit.json", &scenario);
+    let night = |options: &str| {
+        folder.run(&format!("fuzz limit.json --seeds 1 --reduction 0% --out out {options}"))
+    };
+    night("");
+    let first = only_finding(&folder);
+    let (exit, text, error) = night(&format!("--set-aside {first} --set-aside A2-0"));
+    assert!(exit == Some(1) && only_finding(&folder) != first, "{text}");
+    let error = in_one_row(&error);
+    assert!(error.contains("is not retried") && error.contains("A2-0, but out has no"), "{error}");
+}

@@ -306,3 +306,70 @@ fn a_failure_of_a_lease_shows_both_holders_and_their_clocks() {
     let text = output(&["replay", "paxos-lease/held-from-accept", "--steps"]);
     assert!(text.contains("n0 gets Accepted") && text.contains("n1 gets Accepted"), "{text}");
 }
+
+/// Returns the told moments of a run, each with the words of its cause.
+fn causes_in(system: &str, nodes: u8, faults: &serde_json::Value) -> Vec<(String, String)> {
+    let scenario = json!({
+        "version": 1, "system": system, "cluster": { "nodes": nodes }, "duration": "8s", "faults": faults,
+    });
+    let folder = Folder::with("s.json", scenario);
+    let results = json_of(&interregnum(&["run", &folder.arg("s.json"), "--format", "json"]).1);
+    let moments = results["scenarios"][0]["story"]["moments"].as_array().unwrap();
+    let words = |moment: &serde_json::Value| moment["what"].as_str().unwrap().to_owned();
+    let mut causes = Vec::new();
+    for moment in moments {
+        let cause =
+            moment["cause"].as_u64().map(|it| words(&moments[usize::try_from(it).unwrap()]));
+        causes.push((words(moment), cause.unwrap_or_default()));
+    }
+    causes
+}
+
+#[test]
+fn a_harmless_fault_is_not_taken_for_the_cause() {
+    let faults = json!([
+        { "at": "2s", "for": "3s", "crash": { "target": { "nodes": [0, 1] } } },
+        { "at": "2100ms", "for": "50ms", "pause": { "target": { "node": 2 } } },
+    ]);
+    let causes = causes_in("paxos", 3, &faults);
+    let (_, cause) = causes.iter().find(|(what, _)| what.contains("without a leader")).unwrap();
+    assert!(cause.contains("crash"), "{causes:?}");
+
+    let faults = json!([
+        { "at": "2s", "for": "5s", "clock_rate": { "target": "all", "ppm": 10 } },
+        { "at": "3s", "for": "3s", "loss": { "target": "leader", "ratio": "100%" } },
+        { "at": "3100ms", "for": "10ms", "pause": { "target": "all" } },
+    ]);
+    let causes = causes_in("paxos", 5, &faults);
+    let (_, cause) = causes.iter().rfind(|(what, _)| what.contains("without a leader")).unwrap();
+    assert!(cause.contains("the calm phase"), "{causes:?}");
+
+    let faults = json!([{ "at": "1s", "duplication": { "target": "all", "ratio": "1%" } }]);
+    let causes = causes_in("leadership", 3, &faults);
+    assert!(causes.iter().any(|(what, cause)| what.ends_with("left)") && !cause.is_empty()));
+}
+
+#[test]
+fn folded_faults_do_not_count_as_left_out() {
+    let scenario = json!({
+        "version": 1, "system": "paxos-lease", "cluster": { "nodes": 3 }, "duration": "20s",
+        "workload": { "releases": "0%" },
+        "faults": [
+            { "at": "0s", "clock_rate": { "target": { "node": 1 }, "ppm": -500_000 } },
+            { "at": "100ms", "every": "100ms", "for": "20ms", "delay": { "target": "all", "extra": "1ms" } },
+            { "at": "100ms", "every": "200ms", "for": "10ms", "crash": { "target": { "node": 2 } } },
+            { "at": "3s", "partition": { "isolate": { "node": 1 } } },
+        ],
+    });
+    let folder = Folder::with("s.json", scenario);
+    let (_, text, _) = interregnum(&["run", &folder.arg("s.json"), "--reduction", "0%"]);
+    assert_in_order(&in_one_row(&text), &["42 more like it", "leaves out 22 other faults"]);
+}
+
+#[test]
+fn the_step_of_a_bug_is_on_the_failing_node_and_a_crash_follows_the_step_that_it_waits_for() {
+    let text = output(&["replay", "leadership/store-forgets", "--steps"]);
+    assert_in_order(&text, &["n1/store restarts", BUG_MARK, "n1/store gets Act"]);
+    let text = output(&["replay", "disk-paxos/forgets-its-ballot", "--steps"]);
+    assert_in_order(&text, &["0.086s  n0 ends the read", "0.086s  n0 crashes"]);
+}

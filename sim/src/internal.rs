@@ -8,6 +8,7 @@ pub use crate::campaign::recording::followed_value::{ValueInFile, ValueOnNode};
 pub use crate::campaign::recording::hung_calls::HungCall;
 pub use crate::campaign::recording::program_evidence::EvidenceRequest;
 pub use crate::campaign::recording::run_log::Severity;
+pub use crate::check::lane::vacancies;
 pub use crate::cluster::property_time::{ClockReading, PropertyTime};
 pub use crate::cluster::real_programs::NodeAtCalm;
 pub use crate::run::chronicle::{Chronicle, Chronicler, Entry};

@@ -270,9 +270,9 @@ fn a_lost_element_is_followed_from_its_write_to_the_read_that_lacks_it() {
     let pattern = regex_lite::Regex::new(r"db-0 gets (\d+) from client-0").unwrap();
     let element = &pattern.captures(&story).unwrap_or_else(|| panic!("{story}"))[1];
     assert_has(&story, "and writes it to `elements`; no sync follows before the node stops");
-    assert_has(&story, &format!("has acknowledged {element}"));
+    assert_has(&story, &format!("has got an acknowledgement of {element}"));
     assert_has(&story, &format!("lacks {element}"));
-    assert_has(&story, &format!("No read of db-1 has {element} as text."));
+    assert_has(&story, &format!("The text {element} never reaches db-1."));
 }
 
 #[test]

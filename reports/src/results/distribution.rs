@@ -2,6 +2,7 @@
 
 use crate::formatting::{format_decimal, format_length, format_number, three_digits};
 use interregnum_sim::campaign::compare::Measurements;
+use interregnum_sim::internal::vacancies;
 use interregnum_sim::registry::AnySystem;
 use interregnum_sim::run::outcome::{Outcome, as_hex};
 use interregnum_sim::system::{Measure, MeasureUnit};
@@ -83,7 +84,7 @@ fn longest_time_without_leader(outcome: &Outcome) -> Option<u64> {
     }
     let mut longest = None;
     for lane in outcome.own_lanes().into_iter().filter(|lane| lane.has_leaders()) {
-        let gaps = lane.gaps(outcome.virtual_ns).into_iter().map(|(from, to, _)| to - from);
+        let gaps = vacancies(lane, outcome.virtual_ns).into_iter().map(|(from, to)| to - from);
         let never_led = if lane.terms.is_empty() { outcome.virtual_ns } else { 0 };
         longest = longest.max(Some(gaps.max().unwrap_or(never_led)));
     }

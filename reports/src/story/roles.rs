@@ -8,6 +8,7 @@ use super::words::{Words, end_ns};
 use crate::formatting::format_length;
 use interregnum_core::{NodeId, NodeSet};
 use interregnum_sim::check::{HolderTerm, RoleLane};
+use interregnum_sim::internal::vacancies;
 use interregnum_sim::run::outcome::Observed;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -83,7 +84,7 @@ fn offers_of_leaders<'c>(
 ) -> Vec<Offer<'c>> {
     let end_ns = end_ns(words.outcome);
     let until_ns = |term: &HolderTerm| term.ended.as_ref().map_or(end_ns, |it| end_ns.min(it.0));
-    let gaps = BTreeMap::from_iter(lane.gaps(end_ns).into_iter().map(|(from, to, _)| (from, to)));
+    let gaps = BTreeMap::from_iter(vacancies(lane, end_ns));
     let mut offers = Vec::new();
     // The earlier term that lasts longest.
     let mut previous: Option<&HolderTerm> = None;
@@ -110,7 +111,7 @@ fn offers_of_leaders<'c>(
             if overlap_ns >= MIN_OUTAGE_NS {
                 let length = format_length(overlap_ns);
                 moment.what += &format!(", while {holder} keeps the role too for {length}");
-            } else if cause.is_none_or(|(_, hits)| !hits) {
+            } else if cause.is_none_or(|(_, is_sure)| !is_sure) {
                 match &previous.ended {
                     Some((at_ns, why)) if *at_ns < end_ns => {
                         moment.what += &format!(" ({holder}: {why})")

@@ -34,7 +34,8 @@ impl Causes<'_, '_> {
         self.0[index].moment.at_ns
     }
 
-    /// Returns the fault that best explains what happens to these nodes at this time, and true if it has hit one of them.
+    /// Returns the fault that best explains what happens to these nodes at this time, and true if it has stopped one of them or
+    /// cut it off.
     pub(super) fn at(&self, at_ns: u64, nodes: NodeSet) -> Option<(usize, bool)> {
         let count = self.0.partition_point(|offer| offer.moment.at_ns <= at_ns);
         let mut rated = Vec::new();
@@ -42,13 +43,15 @@ impl Causes<'_, '_> {
             let moment = &offer.moment;
             let until_ns = moment.until_ns.unwrap_or(u64::MAX);
             let aftermath_ns = MIN_AFTERMATH_NS.max(until_ns - moment.at_ns);
-            if moment.kind != MomentKind::Repair && at_ns <= until_ns.saturating_add(aftermath_ns) {
+            let can_be_cause =
+                moment.kind != MomentKind::Repair && offer.fault.is_none_or(|it| it.has_effect);
+            if can_be_cause && at_ns <= until_ns.saturating_add(aftermath_ns) {
                 let hits = !offer.nodes.intersection(nodes).is_empty();
                 let is_harsh = offer.fault.is_none_or(is_harsh);
                 rated.push(((hits, is_harsh, at_ns <= until_ns), index));
             }
         }
-        rated.into_iter().max().map(|((hits, ..), index)| (index, hits))
+        rated.into_iter().max().map(|((hits, is_harsh, _), index)| (index, hits && is_harsh))
     }
 }
 
@@ -122,7 +125,13 @@ fn fault_offers<'c>(words: Words<'_>, chronicle: &'c Chronicle) -> Vec<Offer<'c>
     let calm_ns = calm_began_ns(words.outcome);
     if let Some(at_ns) = calm_ns.filter(|_| words.outcome.calm.is_some()) {
         let what = format!("the calm phase begins{}", words.limits_of_calm());
-        offers.push(Offer::new(at_ns, MomentKind::Calm, what));
+        let mut offer = Offer::new(at_ns, MomentKind::Calm, what);
+        for traced in chronicle.faults.iter().filter(|traced| traced.at_ns >= at_ns) {
+            for cut in &traced.cuts {
+                offer.nodes = offer.nodes.union(cut.from.nodes).union(cut.to.nodes);
+            }
+        }
+        offers.push(offer);
     }
     for traced in other_faults(words, chronicle) {
         let mut offer = Offer::new(traced.at_ns, MomentKind::Fault, words.fault(traced));

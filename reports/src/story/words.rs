@@ -232,21 +232,23 @@ impl Words<'_> {
         change.kind.reason().map_or(words.clone(), |reason| format!("{words}: {reason}"))
     }
 
-    /// Says which nodes and links the calm phase heals, each after a semicolon. Empty if it heals all.
+    /// Says which nodes and links the calm phase heals, after a semicolon. Empty if it heals all.
     pub(crate) fn limits_of_calm(self) -> String {
         let Some(calm) = &self.outcome.calm else { return String::new() };
-        let mut limits = String::new();
         let healed = calm.healed.iter().flatten().copied().map(NodeId).collect::<NodeSet>();
+        let hub = calm.hub.map(|hub| self.names.nodes.of_node(NodeId(hub)));
         if calm.healed.is_some() && healed.is_empty() {
-            limits += "; no node is sure to work";
-        } else if calm.healed.is_some() && healed.len() < self.all_nodes.len() {
-            let healed = self.list(&healed.into(), &[]);
-            limits += &format!("; only {healed} are sure to work and reach each other");
+            return "; no node is sure to work".to_owned();
         }
-        if let Some(hub) = calm.hub.map(|hub| self.names.nodes.of_node(NodeId(hub))) {
-            limits += &format!("; only the links of {hub} are sure to work");
+        if calm.healed.is_none() || healed.len() >= self.all_nodes.len() {
+            let words = hub.map(|hub| format!("; only the links of {hub} are sure to work"));
+            return words.unwrap_or_default();
         }
-        limits
+        let healed = self.list(&healed.into(), &[]);
+        match hub {
+            Some(hub) => format!("; only {healed} are sure to work, and to reach {hub}"),
+            None => format!("; only {healed} are sure to work and reach each other"),
+        }
     }
 
     pub(super) fn holder(self, term: &HolderTerm) -> String {

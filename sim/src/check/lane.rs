@@ -141,6 +141,20 @@ impl RoleLane {
     }
 }
 
+/// Returns the beginning and the end of each period without a holder. Unlike [`RoleLane::gaps`], it does not let a term of no
+/// length divide such a period.
+#[must_use]
+pub fn vacancies(lane: &RoleLane, end_ns: u64) -> Vec<(u64, u64)> {
+    let mut vacancies: Vec<(u64, u64)> = Vec::new();
+    for (from, to, _) in lane.gaps(end_ns) {
+        match vacancies.last_mut() {
+            Some((_, last_to)) if *last_to == from => *last_to = to,
+            _ => vacancies.push((from, to)),
+        }
+    }
+    vacancies
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -15,7 +15,7 @@ mod curve;
 mod event_name;
 mod finding;
 mod judge;
-mod lane;
+pub(crate) mod lane;
 mod layer_check;
 pub mod leases;
 pub mod linear;

@@ -2,7 +2,7 @@
 
 use super::outcome::Caveat;
 use super::stored_text::Untested;
-use crate::check::RoleLane;
+use crate::check::lane::{RoleLane, vacancies};
 use crate::scenario::Scenario;
 use interregnum_core::Span;
 use std::collections::BTreeMap;
@@ -77,7 +77,7 @@ fn count_lane(lane: &RoleLane, start_ns: u64, periods: &Periods) -> [u64; 3] {
     let Some(first) = lane.terms.first() else {
         return [to_millis(periods.end_ns), to_millis(periods.end_ns), 0];
     };
-    let gaps = lane.gaps(periods.end_ns).into_iter().map(|(from, to, _)| to - from);
+    let gaps = vacancies(lane, periods.end_ns).into_iter().map(|(from, to)| to - from);
     let until_first = first.from_ns;
     let changes =
         lane.terms[1..].iter().filter(|term| (start_ns..periods.calm_ns).contains(&term.from_ns));
@@ -129,6 +129,17 @@ mod tests {
     fn a_role_that_never_had_a_leader_lacked_one_all_the_time() {
         assert_eq!(counts_of(&[], 0, 0), [20_000, 20_000, 0].map(Some));
         assert_eq!(counts_of(&[10_500], 0, 0), [10_500, 10_500, 0].map(Some));
+    }
+
+    #[test]
+    fn a_term_of_no_length_does_not_divide_a_time_without_a_leader() {
+        let mut lane = RoleLane::new("leader", "led");
+        for (from, to) in [(0, 1_000), (4_000, 4_000), (9_000, 20_000)] {
+            lane.begin("n0".to_owned(), TrueTime(from * MS));
+            lane.end("n0", TrueTime(to * MS), "gave up");
+        }
+        let periods = Periods { latest_start_ns: 0, calm_ns: 10_000 * MS, end_ns: 20_000 * MS };
+        assert_eq!(count_lane(&lane, 0, &periods)[1], 8_000);
     }
 
     #[test]

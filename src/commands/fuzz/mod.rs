@@ -165,7 +165,7 @@ impl<'s> CampaignPlan<'s> {
                 };
                 earlier.known_findings().map(|summary| to_path(&summary.case.path)).collect()
             }
-            None => self.files_to_retry()?,
+            None => self.files_to_retry(io)?,
         };
         for path in finding_paths {
             if let Ok(loaded) = input::try_load_scenario(self.program, &path) {
@@ -189,13 +189,21 @@ impl<'s> CampaignPlan<'s> {
     }
 
     /// Returns a scenario file for each finding of earlier campaigns that is not set aside.
-    fn files_to_retry(&self) -> Result<Vec<PathBuf>, String> {
+    fn files_to_retry(&self, io: &mut Io) -> Result<Vec<PathBuf>, String> {
         let mut files = Vec::new();
+        let mut unknown_ids = self.args.set_aside.clone();
         for stored in findings::known_scenarios(&self.args.out)? {
             let folder = stored.parent().unwrap_or(&stored);
-            if !self.args.set_aside.iter().any(|id| folder.ends_with(id)) {
+            if self.args.set_aside.iter().any(|id| folder.ends_with(id)) {
+                unknown_ids.retain(|id| !folder.ends_with(id));
+                self.note(&format!("{} is set aside, and is not retried", folder.display()), io);
+            } else {
                 files.push(source::file_to_retry(self, stored)?);
             }
+        }
+        for id in unknown_ids {
+            let out = self.args.out.display();
+            self.note(&format!("--set-aside names {id}, but {out} has no such finding"), io);
         }
         Ok(files)
     }
@@ -253,7 +261,7 @@ impl<'s> CampaignPlan<'s> {
     fn identity(&self, first_seed: u64) -> Fingerprint {
         let hashes: String = self.scenarios[..self.given_count]
             .iter()
-            .map(|loaded| format!("{}\n", loaded.hash))
+            .map(|loaded| format!("{}\n", source::content_hash(loaded)))
             .collect();
         let version = &self.program.version;
         Fingerprint::of(format!("{version}\n{first_seed}\n{hashes}").as_str())

@@ -100,7 +100,7 @@ impl CampaignPlan<'_> {
         )
     }
 
-    fn note(&self, line: &str, io: &mut Io) {
+    pub(super) fn note(&self, line: &str, io: &mut Io) {
         if !self.args.output.quiet {
             io.print_note_line(line);
         }

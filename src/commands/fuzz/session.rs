@@ -8,10 +8,11 @@
 //! step is skipped if an earlier command has completed it.
 
 use super::CampaignPlan;
-use super::findings::{self, RETRY_SEEDS};
+use super::findings::{self, FINDINGS_FOLDER, RETRY_SEEDS};
 use super::further_findings::FurtherFindings;
 use super::journal::{Entry, Journal, Schedule};
 use super::self_test::run_self_test;
+use super::source::Source;
 use super::status::CampaignStatus;
 use crate::io::Io;
 use crate::signals::is_interrupted;
@@ -24,6 +25,8 @@ use interregnum_sim::campaign::{Campaign, RepeatedRuns, Seeds, SimulatorFailure}
 use interregnum_sim::internal::SelfTestResult;
 use interregnum_sim::run::monitor::Monitor as _;
 use interregnum_sim::run::verdict::{Judgement, Verdict, judge};
+use interregnum_sim::scenario::Scenario;
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::time::Instant;
 
@@ -42,6 +45,8 @@ pub(super) struct CampaignSession<'s> {
     journal: Journal,
     /// The findings beyond the limit of findings that have a folder of their own.
     further_findings: FurtherFindings,
+    /// The numbers of each finding and scenario for which this command has stored a failing run.
+    failing_files: BTreeSet<(usize, usize)>,
     /// The earliest time of the next regular entry. On a slow disk, entries are further apart, so that most of the time
     /// is left for runs.
     journal_due_at: Instant,
@@ -66,6 +71,7 @@ impl<'s> CampaignSession<'s> {
             schedule,
             journal,
             further_findings,
+            failing_files: BTreeSet::new(),
             journal_due_at: Instant::now(),
             status,
             io,
@@ -256,11 +262,22 @@ impl<'s> CampaignSession<'s> {
             return run;
         }
         let scenario = &self.plan.scenarios[run.turn.scenario].scenario;
-        let id = Signature::new(scenario, &run.outcome, &run.judgement).id();
-        if self.plan.args.set_aside.contains(&id) {
-            let reason = format!("the run shows the finding {id}, which is set aside");
-            run.judgement = Judgement { verdict: Verdict::Inconclusive, reasons: vec![reason] };
+        let id_of = |judgement: &Judgement| Signature::new(scenario, &run.outcome, judgement).id();
+        let set_aside = &self.plan.args.set_aside;
+        let id = id_of(&run.judgement);
+        if !set_aside.contains(&id) {
+            return run;
         }
+        // A run can exceed several limits, and its id names only the first.
+        for limited in with_single_limits(scenario) {
+            let judgement = judge(&limited, &run.outcome);
+            if judgement.verdict == Verdict::Failed && !set_aside.contains(&id_of(&judgement)) {
+                run.judgement = judgement;
+                return run;
+            }
+        }
+        let reason = format!("the run shows the finding {id}, which is set aside");
+        run.judgement = Judgement { verdict: Verdict::Inconclusive, reasons: vec![reason] };
         run
     }
 
@@ -308,6 +325,14 @@ impl<'s> CampaignSession<'s> {
             return self.further_findings.add(&further_finding).map(|()| false);
         };
         let finding = &mut self.state.findings[index];
+        if scenario < self.plan.given_count
+            && self.failing_files.insert((index, scenario))
+            && let Some(source) = Source::of_run(self.plan, scenario, seed)
+        {
+            source.add_to_failing_files(
+                &self.plan.args.out.join(FINDINGS_FOLDER).join(&finding.id),
+            )?;
+        }
         if finding.runs > 1 {
             if finding.seeds.len() == MAX_SHRUNK_RUNS {
                 self.shrink_finding(index)?;
@@ -376,6 +401,20 @@ impl<'s> CampaignSession<'s> {
         self.state.findings[index].smallest = Some(smallest);
         self.write_journal()
     }
+}
+
+/// Returns a copy of the scenario for each of its upper limits, with only that limit.
+fn with_single_limits(scenario: &Scenario) -> Vec<Scenario> {
+    let mut unlimited = scenario.clone();
+    unlimited.expect.at_most.clear();
+    let mut copies = vec![unlimited.clone()];
+    unlimited.expect.unserved = None;
+    for (name, limit) in &scenario.expect.at_most {
+        let mut copy = unlimited.clone();
+        copy.expect.at_most.insert(name.clone(), *limit);
+        copies.push(copy);
+    }
+    copies
 }
 
 /// Ends the campaign if a result could not be stored.

@@ -415,7 +415,13 @@ impl<C: Collection> Elements<C> {
         if self.sources.values().any(|last_read| *last_read == LastRead::Complete) {
             what += " for some reads";
         }
-        judge.fail(loss.failure(&C::COMPLETE, &what, calm, &self.acknowledgements, "acknowledged"));
+        judge.fail(loss.failure(
+            &C::COMPLETE,
+            &what,
+            calm,
+            &self.acknowledgements,
+            "got an acknowledgement of",
+        ));
     }
 
     fn judge_vanishing(&self, vanishing: &Gap, calm: Calm, judge: &mut Judge) {

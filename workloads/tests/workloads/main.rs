@@ -103,7 +103,8 @@ fn lost_elements_are_a_violation_even_if_the_service_has_not_recovered() {
         for outcome in outcomes {
             assert_eq!(outcome.observed, Observed::Violated);
             let violation = outcome.violation.unwrap();
-            let (_, element) = violation.evidence[0].what.split_once("has acknowledged ").unwrap();
+            let (_, element) =
+                violation.evidence[0].what.split_once("an acknowledgement of ").unwrap();
             assert!(violation.what.contains(&format!("lacks {element}, ")), "{violation:?}");
         }
     }

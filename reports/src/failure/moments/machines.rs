@@ -76,10 +76,35 @@ impl FailureStory<'_, '_> {
             let what = if node.is_empty() { words } else { format!("{node}: {words}") };
             self.add(REQUIRED, (at_ns, usize::MAX), what).moment.evidence = Some(String::new());
         }
+        self.place_crashes();
         self.rank_faults(&|_, _| false);
         self.mark_first_replica(&ranking.needed);
         let notes = facts.notes.iter().take(MAX_NOTES).map(|note| self.shortened(note)).collect();
         self.finish(MAX_ROWS, notes)
+    }
+
+    /// A crash may wait for a step, and then comes after it in the same instant.
+    fn place_crashes(&mut self) {
+        for (index, step) in self.narrator.steps.all.iter().enumerate() {
+            if step.kind == Kind::Crashed
+                && let Some(stop) = self.fault_at(step)
+            {
+                let offer = &mut self.offers[stop];
+                // One fault may crash several processes. The first of them decides.
+                if offer.place == 1 {
+                    offer.place = index + 2;
+                }
+            }
+        }
+    }
+
+    /// Returns the index of the fault that hits the node of a step at its time.
+    fn fault_at(&self, step: &TraceStep<'_>) -> Option<usize> {
+        self.offers.iter().position(|offer| {
+            let hits = step.node.is_some_and(|node| offer.nodes.contains(node));
+            let moment = &offer.moment;
+            moment.kind == MomentKind::Fault && moment.at_ns == step.first().at_ns && hits
+        })
     }
 
     /// Returns the index of the first moment that the system has told at the time of a step, if possible about its node.
@@ -99,11 +124,7 @@ impl FailureStory<'_, '_> {
         let taken = evidence.as_ref().map_or(0, |note| note.chars().count())
             + if step.has_bug() { BUG_MARK_CHARS } else { 0 };
         let max_chars = (if taken > 0 { 3 } else { 2 } * ROW_CHARS).saturating_sub(taken);
-        let is_stop = |offer: &super::Offer<'_>| {
-            let hits = step.node.is_some_and(|node| offer.nodes.contains(node));
-            offer.moment.kind == MomentKind::Fault && offer.moment.at_ns == at_ns && hits
-        };
-        let cause = if step.is_disturbance() { self.offers.iter().position(is_stop) } else { None };
+        let cause = if step.is_disturbance() { self.fault_at(step) } else { None };
         let is_folded = facts.folds && step.is_of_lower_layer();
         let told = if is_folded { self.told_at(step) } else { None };
         let offer = match told {

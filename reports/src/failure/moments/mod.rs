@@ -250,7 +250,17 @@ impl<'s> FailureStory<'s, '_> {
         let moments = select(&self.offers, room - note_rows.min(room / 3), &rows_of);
         let faults = self.offers.iter().filter_map(|offer| offer.fault).filter(|it| !is_load(it));
         let mut untold = BTreeSet::from_iter(faults.map(|traced| traced.number));
-        untold.retain(|number| moments.iter().all(|moment| moment.fault != Some(*number)));
+        for Offer { moment, .. } in &self.offers {
+            // The other faults of a told series are counted as its repeats.
+            let tells_it = |told: &Moment| {
+                told.fault == moment.fault || told.series.is_some() && told.series == moment.series
+            };
+            if let Some(number) = moment.fault
+                && moments.iter().any(tells_it)
+            {
+                untold.remove(&number);
+            }
+        }
         let left_out = untold.len() as u64;
         Story { moments, notes, left_out, ..self.story }
     }

@@ -62,6 +62,6 @@ impl FailureStory<'_, '_> {
         let hosts =
             Vec::from_iter(kind.nodes.difference(reached).iter().map(|node| self.host(node)));
         (!hosts.is_empty())
-            .then(|| format!("No read of {} has {value} as text.", hosts.join(" or ")))
+            .then(|| format!("The text {value} never reaches {}.", hosts.join(" or ")))
     }
 }
