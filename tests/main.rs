@@ -2,6 +2,7 @@
 
 mod audit;
 mod bad_input;
+mod baseline;
 mod changed_files;
 mod command;
 mod custom_systems;
@@ -22,6 +23,7 @@ mod live;
 mod memory;
 mod new;
 mod pipeline;
+mod planning;
 mod process;
 mod programs;
 mod report;

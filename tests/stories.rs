@@ -368,8 +368,8 @@ fn folded_faults_do_not_count_as_left_out() {
 
 #[test]
 fn the_step_of_a_bug_is_on_the_failing_node_and_a_crash_follows_the_step_that_it_waits_for() {
-    let text = output(&["replay", "leadership/store-forgets", "--steps"]);
+    let text = output(&["replay", "leadership/store-forgets", "--seed", "1", "--steps"]);
     assert_in_order(&text, &["n1/store restarts", BUG_MARK, "n1/store gets Act"]);
-    let text = output(&["replay", "disk-paxos/forgets-its-ballot", "--steps"]);
+    let text = output(&["replay", "disk-paxos/forgets-its-ballot", "--seed", "1", "--steps"]);
     assert_in_order(&text, &["0.086s  n0 ends the read", "0.086s  n0 crashes"]);
 }

@@ -2,9 +2,14 @@
 
 #[cfg(feature = "command")]
 pub use crate::formats::compare::ComparisonDetails;
+pub use crate::formats::documents::documents_since;
+pub use crate::formats::github::summary_since;
 pub use crate::formats::terminal::failure::{detailed_explanation, hint_at_details};
+#[cfg(feature = "command")]
+pub use crate::formats::terminal::overview::changes_since;
 #[cfg(feature = "command")]
 pub use crate::formats::terminal::run::whole_story;
 pub use crate::results::distribution::Distributions;
+pub use crate::tables::baseline::Baseline;
 #[cfg(feature = "command")]
 pub use crate::tables::overview::RETRY_FILE;

@@ -402,6 +402,9 @@ pub(crate) struct ReportArgs {
     /// Write the documents into this folder. Default: the folder of the results.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
+    /// Begin the report of `run` with the changes since the results in this folder.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) baseline: Option<PathBuf>,
     /// Exit with the code of the stored verdict, as the command that wrote the results did.
     #[arg(long)]
     pub(crate) exit_code: bool,

@@ -34,6 +34,10 @@ pub(crate) struct RunArgs {
     /// failed runs into its subfolders.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
+    /// Compare with the results that an earlier `--out` has written into this folder, and begin the report with the changes. The
+    /// exit code stays the same.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) baseline: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) reduction: ReductionArgs,
     #[command(flatten)]

@@ -23,10 +23,12 @@ use interregnum_sim::run::latency::shortest_outage_in;
 use interregnum_sim::run::outcome::Outcome;
 use interregnum_sim::run::stored_text::needs_whole_object;
 use interregnum_sim::run::verdict::Judgement;
-use interregnum_sim::scenario::{ChaosKind, Mistake, Scenario, join_mistakes};
+use interregnum_sim::scenario::{
+    ChaosKind, Cluster, LocatedMistake, Mistake, Scenario, join_mistakes,
+};
 use interregnum_sim::system::Measure;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::path::PathBuf;
 
 /// The number of seeds that are run before the next check for an interrupt.
@@ -39,7 +41,7 @@ pub(crate) fn compare(program: &Program, args: &CompareArgs, io: &mut Io) -> Cli
     if io.handles_signals() {
         catch_interrupts();
     }
-    let (compared, details) = run_comparison(program, args, &scenarios)?;
+    let (compared, details) = run_comparison(program, args, &scenarios, io)?;
     let mut written = Vec::new();
     if let Some(out) = &args.out {
         match add_files(out, &details.files(&compared), io) {
@@ -72,11 +74,12 @@ struct NamedScenario {
     scenario: Scenario,
 }
 
-/// Returns one row for each file, or for each value of `--over`.
+/// Returns one row for each file, or for each value of `--over`. Prints the warnings that such a value causes.
 fn named_scenarios(
     program: &Program,
     args: &CompareArgs,
     scenarios: &[(PathBuf, LoadedScenario)],
+    io: &mut Io,
 ) -> Result<Vec<NamedScenario>, String> {
     let Some(over) = &args.over else {
         if scenarios.len() < 2 {
@@ -109,9 +112,68 @@ fn named_scenarios(
             });
             wrong_value(over, &name, &Vec::from_iter(mistakes))
         })?;
+        for LocatedMistake { path, message, help, .. } in &loaded.warnings {
+            if only.warnings.iter().all(|printed| printed.message != *message) {
+                let help = help.as_ref().map_or(String::new(), |help| format!("; {help}"));
+                io.print_note_line(&format!(
+                    "warning for {}={name}: {path}: {message}{help}",
+                    over.field
+                ));
+            }
+        }
         rows.push(NamedScenario { name, scenario: loaded.scenario });
     }
     Ok(rows)
+}
+
+/// Returns true if two files have the same system, settings and clients.
+fn has_same_system(one: &Scenario, other: &Scenario) -> bool {
+    one.system == other.system
+        && one.mutant == other.mutant
+        && one.settings == other.settings
+        && json!(one.node_settings) == json!(other.node_settings)
+        && one.workload_in_file() == other.workload_in_file()
+}
+
+fn is_same_cluster(one: &Cluster, other: &Cluster) -> bool {
+    one.nodes == other.nodes && one.groups == other.groups
+}
+
+/// Returns all that the first file sets for the others.
+fn conditions_of(scenario: &Scenario) -> Value {
+    let Scenario { cluster, network, disks, clocks, faults, chaos, duration, .. } = scenario;
+    json!([cluster, network, disks, clocks, faults, chaos, duration, scenario.repetitions()])
+}
+
+/// Decides if the first file sets the cluster, the network and the faults for all. It cannot if the files differ in nothing else.
+fn files_share_faults(rows: &[NamedScenario], io: &mut Io) -> Result<bool, String> {
+    let first = &rows[0];
+    if rows.iter().all(|row| has_same_system(&first.scenario, &row.scenario)) {
+        return Ok(false);
+    }
+    for (index, row) in rows.iter().enumerate() {
+        let cluster = &row.scenario.cluster;
+        let is_twin = |earlier: &&NamedScenario| {
+            has_same_system(&earlier.scenario, &row.scenario)
+                && conditions_of(&earlier.scenario) != conditions_of(&row.scenario)
+        };
+        if let Some(twin) = rows[..index].iter().find(is_twin) {
+            return Err(format!(
+                "{} and {} would give equal rows, because different systems all get the cluster and the faults of the first file; compare \
+                 only these two files, or use one file with an option such as --over cluster.nodes=3,5",
+                twin.name, row.name
+            ));
+        }
+        if !is_same_cluster(cluster, &first.scenario.cluster)
+            && !is_same_cluster(cluster, &Cluster::default())
+        {
+            io.print_note_line(&format!(
+                "{} runs in the cluster of {}, and not in its own; to compare clusters, use --over cluster.nodes=3,5",
+                row.name, first.name
+            ));
+        }
+    }
+    Ok(true)
 }
 
 /// Runs all rows with all seeds. Each seed gives one list of faults, which all rows share, so they differ only in the system
@@ -120,12 +182,16 @@ fn run_comparison(
     program: &Program,
     args: &CompareArgs,
     scenarios: &[(PathBuf, LoadedScenario)],
+    io: &mut Io,
 ) -> Result<(ComparisonResults, ComparisonDetails), String> {
-    let rows = named_scenarios(program, args, scenarios)?;
+    let rows = named_scenarios(program, args, scenarios, io)?;
     if args.seeds.count == 0 {
         return Err("a comparison needs at least one seed".to_owned());
     }
-    let shares_faults = args.over.as_ref().is_none_or(SettingValues::is_of_system);
+    let shares_faults = match &args.over {
+        Some(over) => over.is_of_system(),
+        None => files_share_faults(&rows, io)?,
+    };
     let mut groups = Vec::new();
     for rows in rows.chunks(if shares_faults { rows.len() } else { 1 }) {
         groups.push(Group::new(program, args.over.as_ref(), rows)?);

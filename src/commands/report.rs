@@ -9,6 +9,7 @@ use crate::io::Io;
 use crate::output::report_folder::{
     self, FileEntry, RESULT_FILES, hash_of, is_campaign, is_report,
 };
+use interregnum_reports::internal::{Baseline, documents_since};
 use interregnum_reports::stored::{self, StoredResults};
 use interregnum_reports::terminal::TerminalStyle;
 use interregnum_reports::{documents, format_count};
@@ -25,20 +26,26 @@ const MAX_RESULTS_BYTES: u64 = 4 << 30;
 
 /// Writes the documents of stored results again.
 pub(crate) fn report(program: &Program, args: &ReportArgs, io: &mut Io) -> CliResult {
+    const NO_BASELINE: &str = "--baseline compares only the results of `run`; leave it out";
     if args.paths.iter().any(|path| is_campaign(path)) {
+        if args.baseline.is_some() {
+            return Err(NO_BASELINE.into());
+        }
         return merge(program, &args.paths, args.out.as_deref(), io);
     }
     let [path] = args.paths.as_slice() else {
         return Err("only parts of one campaign can be merged; name one report at a time".into());
     };
     let path = find_results(path)?;
-    let stored = stored::read(|| fs::File::open(&path));
-    let stored = stored.map_err(|reason| format!("{}: {reason}", path.display()))?;
+    let stored = read_results(&path)?;
     let (files, verdict, has_error) = match &stored {
         StoredResults::Run(stored) => {
             let results = stored.command_results();
-            (documents::of_run(&results, &stored.of), results.verdict(), results.error.is_some())
+            let baseline = args.baseline.as_deref().map(read_baseline);
+            let files = documents_since(&results, baseline.as_ref(), &stored.of);
+            (files, results.verdict(), results.error.is_some())
         }
+        StoredResults::Audit(_) if args.baseline.is_some() => return Err(NO_BASELINE.into()),
         StoredResults::Audit(audit) => {
             (documents::of_audit(audit), audit.verdict(), audit.error.is_some())
         }
@@ -70,6 +77,22 @@ pub(crate) fn report(program: &Program, args: &ReportArgs, io: &mut Io) -> CliRe
         "the stored verdict: {verdict}; to exit with its code, add --exit-code"
     ));
     Ok(Exit::Passed)
+}
+
+fn read_results(file: &Path) -> Result<StoredResults, String> {
+    stored::read(|| fs::File::open(file)).map_err(|reason| format!("{}: {reason}", file.display()))
+}
+
+/// Reads the results for `--baseline`. The first job of a pipeline has none, so that is no error.
+pub(super) fn read_baseline(path: &Path) -> Baseline {
+    let scenarios = match find_results(path).and_then(|file| read_results(&file)) {
+        Ok(StoredResults::Run(stored)) => Ok(stored.scenarios),
+        Ok(StoredResults::Audit(_)) => {
+            Err(format!("{} has the results of `audit`, and not those of `run`", path.display()))
+        }
+        Err(reason) => Err(reason),
+    };
+    Baseline { name: path.display().to_string(), scenarios }
 }
 
 /// Lists the documents on all runs, the page last. Before them stand the subfolders with the number of their files.

@@ -5,8 +5,9 @@ use super::report_folder::{self, FileEntry};
 use crate::args::ResultFormat;
 use crate::files::{create_folder, temporary_file, write_error};
 use crate::io::Io;
+use interregnum_reports::internal::{Baseline, documents_since, summary_since};
 use interregnum_reports::json::{CommandResults, RunDocument};
-use interregnum_reports::{RunRecord, documents, github, junit};
+use interregnum_reports::{RunRecord, github, junit};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 use tempfile::NamedTempFile;
@@ -40,6 +41,7 @@ impl PendingReport {
     fn end(
         self,
         results: &CommandResults<'_>,
+        baseline: Option<&Baseline>,
         version: &str,
         stored: &[FileEntry],
         io: &mut Io,
@@ -49,7 +51,7 @@ impl PendingReport {
         let with_path = |error: io::Error| write_error(&path, &error);
         let file = self.results.end(results).map_err(with_path)?.into_inner();
         let file = file.map_err(|error| with_path(error.into_error()))?;
-        let documents = documents::of_run(results, version).map_err(with_path)?;
+        let documents = documents_since(results, baseline, version).map_err(with_path)?;
         let file = Some((file, FILE_NAME));
         let written = report_folder::replace_report(&self.folder, file, &documents, stored, io)?;
         Ok(report_folder::main_page(&self.folder, &written))
@@ -63,6 +65,7 @@ pub(crate) struct ResultOutput<'io> {
     has_runs: bool,
     folder: Option<PendingReport>,
     version: &'io str,
+    pub(crate) baseline: Option<Baseline>,
     /// The reason why the folder could not be written, if that happened.
     pub(crate) output_error: Option<String>,
 }
@@ -80,7 +83,15 @@ impl<'io> ResultOutput<'io> {
             // `Io` remembers failures of its stream.
             let _ = RunDocument::begin(&mut *io, version);
         }
-        Ok(Self { io, format, has_runs: false, folder, version, output_error: None })
+        Ok(Self {
+            io,
+            format,
+            has_runs: false,
+            folder,
+            version,
+            baseline: None,
+            output_error: None,
+        })
     }
 
     /// Adds a run.
@@ -115,7 +126,12 @@ impl<'io> ResultOutput<'io> {
         results: &CommandResults<'_>,
         stored: &[FileEntry],
     ) -> Option<PathBuf> {
-        self.folder.as_mut()?.copy().ok()?.end(results, self.version, stored, self.io).ok()
+        self.folder
+            .as_mut()?
+            .copy()
+            .ok()?
+            .end(results, self.baseline.as_ref(), self.version, stored, self.io)
+            .ok()
     }
 
     /// Completes all documents. `stored` lists the files that were already written to the folder. Returns the path of
@@ -134,12 +150,15 @@ impl<'io> ResultOutput<'io> {
                 self.io.print(&junit::of_run(results, self.version).unwrap_or_default())
             }
             ResultFormat::Github => {
-                let summary = |max_bytes| github::summary(results, self.version, max_bytes);
+                let summary = |max_bytes| {
+                    summary_since(results, self.baseline.as_ref(), self.version, max_bytes)
+                };
                 let heading = github::heading("run", results.verdict(), results.error.is_some());
                 github_summary::publish(self.io, &heading, summary, &github::annotations(results));
             }
         }
-        let page = self.folder.take()?.end(results, self.version, stored, self.io);
+        let page =
+            self.folder.take()?.end(results, self.baseline.as_ref(), self.version, stored, self.io);
         page.map_err(|error| self.output_error = Some(error)).ok()
     }
 }

@@ -52,7 +52,7 @@ fn every_property_catches_a_planted_bug() {
 }
 
 /// The settings that random runs keep, each with the reason.
-const KEPT_SETTINGS: [(&str, &str, &str); 9] = [
+const KEPT_SETTINGS: [(&str, &str, &str); 10] = [
     ("paxos", "timeouts", "its other values serve only to judge old recordings"),
     ("leadership", "timeouts", "its other values serve only to judge old recordings"),
     ("paxos", "heartbeat", "random delays and slow nodes change its relation to the network"),
@@ -60,6 +60,7 @@ const KEPT_SETTINGS: [(&str, &str, &str); 9] = [
     ("leadership", "session", "longer ones make all bounds longer, so that fewer runs reach them"),
     ("leadership", "library", "programs that contain the service have a swarm of their own"),
     ("leadership", "clients", "two already compete on one node, and more make runs slower"),
+    ("recovery", "step_spread", "its default is the widest, and includes the steps of all others"),
     ("election", "substrate", "each substrate has a swarm of its own"),
     ("election", "disks", "only the swarm on shared disks could have it"),
 ];

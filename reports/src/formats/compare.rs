@@ -4,7 +4,7 @@ mod pictures;
 
 use crate::formats::report_file::ReportFile;
 use crate::formatting::{format_length, format_number, format_time};
-use crate::results::distribution::Distributions;
+use crate::results::distribution::{Distribution, Distributions};
 use crate::terminal::{TerminalStyle, table};
 use interregnum_core::Span;
 use interregnum_sim::campaign::compare::{FailedRun, Measurements};
@@ -65,8 +65,6 @@ pub struct FailureReport {
 
 /// The names of the columns. Those that begin with `>` contain numbers, and are aligned to the right.
 const COLUMNS: [&str; 6] = ["System", ">Served", ">Outages", ">Sent", ">Writes", ">Failed"];
-/// The columns of a measure's table, after the first.
-const MEASURE_COLUMNS: [&str; 5] = [">Median", ">90 %", ">99 %", ">Worst", ">Its seed"];
 
 /// The names of a table's columns, and the cells of its rows.
 type Table = (Vec<String>, Vec<Vec<String>>);
@@ -90,21 +88,25 @@ impl ComparisonDetails {
 
     /// Returns a table for each measure.
     fn measure_tables(&self, compared: &ComparisonResults) -> Vec<Table> {
-        let mut titles = Vec::new();
+        let mut measures = Vec::<&Distribution>::new();
         for distribution in self.distributions.iter().flat_map(Distributions::shown) {
-            if !titles.contains(&&distribution.title) {
-                titles.push(&distribution.title);
+            if measures.iter().all(|known| known.title != distribution.title) {
+                measures.push(distribution);
             }
         }
         let mut tables = Vec::new();
-        for title in titles {
+        for measure in measures {
+            let title = &measure.title;
             let mut columns = vec![title.clone()];
-            columns.extend(MEASURE_COLUMNS.map(str::to_owned));
+            for (name, _) in measure.figures() {
+                columns.push(format!(">{}{}", name[..1].to_uppercase(), &name[1..]));
+            }
+            columns.push(">Its seed".to_owned());
             let mut rows = Vec::new();
             for (row, distributions) in compared.rows.iter().zip(&self.distributions) {
                 let mut cells = vec![row.name.clone()];
                 if let Some(distribution) = distributions.0.iter().find(|it| it.title == *title) {
-                    cells.extend(distribution.percentiles());
+                    cells.extend(distribution.figures().map(|(_, value)| value));
                     cells.push(format!("{:#x}", distribution.worst_seed));
                 }
                 cells.resize(columns.len(), "–".to_owned());
@@ -320,6 +322,9 @@ impl ComparisonResults {
         let kinds = self.kinds.join(", ");
         let mut text = match (kinds.is_empty(), has_own_faults) {
             (true, false) => "Faults: those of the first file".to_owned(),
+            (true, true) if self.setting.is_none() => {
+                "Each row has the cluster, the network and the faults of its own file".to_owned()
+            }
             (true, true) => "Faults: those of the file, with the value of each row".to_owned(),
             (false, false) => format!("Random faults: {kinds}"),
             (false, true) => format!("Random faults, drawn anew for each row: {kinds}"),

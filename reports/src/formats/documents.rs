@@ -8,6 +8,7 @@ use crate::formats::report_file::trace_files;
 use crate::fuzz::{CampaignResults, Course, FindingFile};
 use crate::html::{ShownRun, finding_page};
 use crate::json::{CommandResults, FORMAT_VERSION};
+use crate::tables::baseline::Baseline;
 use serde::Serialize;
 use std::io;
 
@@ -18,7 +19,20 @@ pub use crate::formats::report_file::ReportFile;
 /// # Errors
 /// Returns an error of the XML serializer.
 pub fn of_run(results: &CommandResults<'_>, version: &str) -> io::Result<Vec<ReportFile>> {
-    of_scenarios(results, None, version)
+    documents_since(results, None, version)
+}
+
+/// Like [`of_run`]. The page and the summary begin with the changes since a baseline.
+///
+/// # Errors
+/// Returns an error of the XML serializer.
+#[doc(hidden)]
+pub fn documents_since(
+    results: &CommandResults<'_>,
+    baseline: Option<&Baseline>,
+    version: &str,
+) -> io::Result<Vec<ReportFile>> {
+    of_scenarios(results, None, baseline, version)
 }
 
 /// Returns the files for a campaign. `index.html` comes last.
@@ -37,12 +51,18 @@ pub fn of_campaign(
     (campaign, course): (&CampaignResults, &Course),
     version: &str,
 ) -> io::Result<Vec<ReportFile>> {
-    of_scenarios(&campaign.command_results(&campaign.doubts()), Some((campaign, course)), version)
+    of_scenarios(
+        &campaign.command_results(&campaign.doubts()),
+        Some((campaign, course)),
+        None,
+        version,
+    )
 }
 
 fn of_scenarios(
     results: &CommandResults<'_>,
     campaign: Option<(&CampaignResults, &Course)>,
+    baseline: Option<&Baseline>,
     version: &str,
 ) -> io::Result<Vec<ReportFile>> {
     let summaries = size_limits::limit_summaries(results.summaries);
@@ -52,10 +72,10 @@ fn of_scenarios(
         ReportFile::new("junit.xml", super::junit::of_run(&results, version)?),
         ReportFile::new(
             "summary.md",
-            github::summary_of(&results, campaign, version, github::MAX_SUMMARY_BYTES),
+            github::summary_of(&results, campaign, baseline, version, github::MAX_SUMMARY_BYTES),
         ),
     ];
-    files.extend(html::of_run(&results, campaign, version));
+    files.extend(html::of_run(&results, campaign, baseline, version));
     Ok(files)
 }
 

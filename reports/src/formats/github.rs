@@ -11,6 +11,7 @@ use crate::audit::{AuditResults, AuditedBug};
 use crate::formatting::format_count;
 use crate::fuzz::{CampaignResults, Course};
 use crate::json::{CommandResults, CommandVerdict};
+use crate::tables::baseline::Baseline;
 use crate::tables::overview::Overview;
 use crate::tables::reasons;
 use crate::tables::{self, Section, Text, Tone};
@@ -45,7 +46,19 @@ pub fn heading(command: &str, verdict: Option<Verdict>, has_error: bool) -> Stri
 /// Returns the summary of a command's results, in at most `max_bytes` bytes.
 #[must_use]
 pub fn summary(results: &CommandResults<'_>, version: &str, max_bytes: usize) -> String {
-    summary_of(results, None, version, max_bytes)
+    summary_since(results, None, version, max_bytes)
+}
+
+/// Like [`summary`], and begins with the changes since a baseline.
+#[must_use]
+#[doc(hidden)]
+pub fn summary_since(
+    results: &CommandResults<'_>,
+    baseline: Option<&Baseline>,
+    version: &str,
+    max_bytes: usize,
+) -> String {
+    summary_of(results, None, baseline, version, max_bytes)
 }
 
 /// Like [`summary`], for the results of a campaign.
@@ -56,13 +69,20 @@ pub fn campaign_summary(
     max_bytes: usize,
 ) -> String {
     let doubts = campaign.doubts();
-    summary_of(&campaign.command_results(&doubts), Some((campaign, course)), version, max_bytes)
+    summary_of(
+        &campaign.command_results(&doubts),
+        Some((campaign, course)),
+        None,
+        version,
+        max_bytes,
+    )
 }
 
 /// The order is that of the page.
 pub(crate) fn summary_of(
     results: &CommandResults<'_>,
     campaign: Option<(&CampaignResults, &Course)>,
+    baseline: Option<&Baseline>,
     version: &str,
     max_bytes: usize,
 ) -> String {
@@ -70,12 +90,16 @@ pub(crate) fn summary_of(
         Some(campaign) => ("fuzz", Overview::of_campaign(results, campaign, Path::new(""))),
         None => ("run", Overview::of(results, &|_| None)),
     };
-    let totals = format!("{}; {}", overview.totals, overview.effort);
+    let totals = format!("{}{}; {}", overview.totals, overview.outage, overview.effort);
     let heading = heading(command, results.verdict(), results.error.is_some());
     let mut page = SummaryPage::new(&heading, &totals, version, max_bytes);
     page.add_section(&sentences(&overview.doubts));
     let is_alone = results.summaries.len() == 1 && campaign.is_none();
     let room = page.max_bytes / TABLE_SHARE;
+    if let Some(baseline) = baseline {
+        let changes = baseline.changes(results.summaries);
+        page.add_section(&format!("### {}\n\n{}", changes.title, table(&changes, room)));
+    }
     for section in
         [&overview.failures, &overview.systems].into_iter().filter(|it| !is_alone && !it.is_empty())
     {
@@ -86,7 +110,8 @@ pub(crate) fn summary_of(
     {
         page.add_section_with(|| scenario_section(summary, room));
     }
-    for section in overview.details.iter().filter(|it| !is_alone && !it.is_empty()) {
+    let details = [&overview.properties].into_iter().chain(&overview.details);
+    for section in details.filter(|it| !is_alone && !it.is_empty()) {
         page.add_section_with(|| {
             format!(
                 "<details><summary>{}</summary>\n\n{}</details>\n\n",

@@ -9,6 +9,7 @@
 use crate::audit::AuditResults;
 use crate::explanation::Explanation;
 use crate::formatting::{abridged, format_number, shortened};
+use crate::results::summary::Conditions;
 use crate::story::scene::MAX_NODES;
 use crate::story::{MAX_MOMENTS, Story};
 use crate::tables::counted;
@@ -36,6 +37,8 @@ const LAST_EVENTS: usize = 800;
 const MAX_BUCKETS: usize = 256;
 /// The highest number of measures of one scenario.
 const MAX_DISTRIBUTIONS: usize = 12;
+/// The highest number of entries in each list of the conditions of a scenario.
+const MAX_CONDITIONS: usize = 100;
 /// The highest number of explained notations.
 const MAX_NOTATIONS: usize = 60;
 /// The highest number of characters in a text.
@@ -78,6 +81,9 @@ fn limit_summary(summary: &ScenarioSummary) -> ScenarioSummary {
     if let Some(story) = &mut summary.story {
         shorten_story(story);
     }
+    if let Some(conditions) = &mut summary.conditions {
+        shorten_conditions(conditions);
+    }
     summary.distributions.0.truncate(MAX_DISTRIBUTIONS);
     for distribution in &mut summary.distributions.0 {
         shorten_name(&mut distribution.title);
@@ -109,6 +115,22 @@ fn shorten_scenario(scenario: &mut ScenarioInfo) {
     }
 }
 
+fn shorten_conditions(conditions: &mut Conditions) {
+    let Conditions { settings, defaults, tolerated, assumptions, beyond, planted_bugs } =
+        conditions;
+    for pairs in [settings, defaults] {
+        pairs.truncate(MAX_CONDITIONS);
+        for (path, value) in pairs {
+            shorten_name(path);
+            cut_text(value, MAX_SENTENCE_CHARS);
+        }
+    }
+    for names in [tolerated, assumptions, beyond].into_iter().chain(planted_bugs.values_mut()) {
+        names.truncate(MAX_CONDITIONS);
+        names.iter_mut().for_each(shorten_name);
+    }
+}
+
 fn shorten_story(story: &mut Story) {
     // The story of a program's failure has one more moment.
     story.moments.truncate(MAX_MOMENTS + 1);
@@ -124,6 +146,7 @@ fn shorten_story(story: &mut Story) {
     }
     for history in &mut story.nodes {
         shorten_name(&mut history.name);
+        shorten_name(&mut history.groups);
         for (_, description) in &mut history.descriptions {
             shorten_name(description);
         }

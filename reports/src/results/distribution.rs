@@ -9,9 +9,6 @@ use interregnum_sim::system::{Measure, MeasureUnit};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The names of the values that [`Distribution::percentiles`] returns.
-pub(crate) const PERCENTILES: [&str; 4] = ["median", "90 %", "99 %", "worst"];
-
 /// The distributions of all measures of one scenario.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Distributions(pub(crate) Vec<Distribution>);
@@ -25,6 +22,9 @@ pub(crate) struct Distribution {
     pub(crate) unit: MeasureUnit,
     /// Each value, rounded down to three digits, with the number of times that it occurred. The lowest comes first.
     pub(crate) values: Vec<(u64, u64)>,
+    /// The sum of the exact values. Results of earlier versions lack it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    sum: Option<u64>,
     /// The worst value.
     pub(crate) worst: u64,
     /// The first seed with that value.
@@ -41,10 +41,11 @@ impl Distributions {
             return Vec::new();
         }
         let mut measures = system.measures(Measurements::of(outcome).run_totals());
-        if measures.is_empty()
+        if measures.iter().all(|measure| measure.unit != MeasureUnit::Ns)
             && let Some(nanos) = longest_time_without_leader(outcome)
         {
-            measures.push(Measure::new("Longest time without a leader", MeasureUnit::Ns, nanos));
+            measures
+                .insert(0, Measure::new("Longest time without a leader", MeasureUnit::Ns, nanos));
         }
         for outage in &outcome.latency.outages {
             measures.push(Measure::new("Length of outages", MeasureUnit::Ns, outage.lasted_ns));
@@ -59,7 +60,14 @@ impl Distributions {
             if index == self.0.len() {
                 let title = title.to_owned();
                 let values = Vec::new();
-                self.0.push(Distribution { title, unit, values, worst: value, worst_seed: seed });
+                self.0.push(Distribution {
+                    title,
+                    unit,
+                    values,
+                    sum: Some(0),
+                    worst: value,
+                    worst_seed: seed,
+                });
             }
             self.0[index].add(seed, value);
         }
@@ -69,9 +77,11 @@ impl Distributions {
         self.0.is_empty()
     }
 
-    /// Returns the distributions that have a value other than zero.
+    /// Returns the shares, and the other distributions that have a value other than zero.
     pub(crate) fn shown(&self) -> impl Iterator<Item = &Distribution> {
-        self.0.iter().filter(|it| it.values.iter().any(|(value, _)| *value > 0))
+        self.0
+            .iter()
+            .filter(|it| it.is_lower_worse() || it.values.iter().any(|(value, _)| *value > 0))
     }
 }
 
@@ -102,6 +112,7 @@ impl Distribution {
             self.worst = value;
             self.worst_seed = seed;
         }
+        self.sum = self.sum.map(|sum| sum.saturating_add(value));
         let rounded = three_digits(value);
         match self.values.binary_search_by_key(&rounded, |(value, _)| *value) {
             Ok(index) => self.values[index].1 += 1,
@@ -126,10 +137,44 @@ impl Distribution {
         self.worst
     }
 
-    /// Returns the texts of the [`PERCENTILES`].
-    pub(crate) fn percentiles(&self) -> [String; 4] {
-        let values = [self.percentile(50), self.percentile(90), self.percentile(99), self.worst];
-        values.map(|value| self.format(value))
+    pub(crate) fn count(&self) -> u64 {
+        self.values.iter().fold(0, |sum, (_, count)| sum.saturating_add(*count))
+    }
+
+    /// Returns four figures that sum up the values, with their names. Of a share, readers need the mean above all.
+    pub(crate) fn figures(&self) -> [(&'static str, String); 4] {
+        let at = |name, percent| (name, self.format(self.percentile(percent)));
+        let worst = ("worst", self.format(self.worst));
+        match self.sum.and_then(|sum| sum.checked_div(self.count())) {
+            Some(mean) if self.unit == MeasureUnit::Ppm => [
+                ("mean", format!("{} %", format_decimal(mean / 100, 2))),
+                at("median", 50),
+                at("90 %", 90),
+                worst,
+            ],
+            _ => [at("median", 50), at("90 %", 90), at("99 %", 99), worst],
+        }
+    }
+
+    /// Returns true if the median is worse than that of `earlier`, by more than the range of the middle 80 % of its values.
+    pub(crate) fn is_worse_than(&self, earlier: &Self) -> bool {
+        let median = self.percentile(50);
+        let earlier_median = earlier.percentile(50);
+        let spread = earlier.percentile(90).abs_diff(earlier.percentile(10));
+        // Equal values may be rounded to neighbouring ones.
+        let last_digit = 10_u64.pow(median.min(earlier_median).max(1).ilog10()) / 100;
+        let is_worse =
+            if self.is_lower_worse() { median < earlier_median } else { median > earlier_median };
+        is_worse && median.abs_diff(earlier_median) > spread.saturating_add(last_digit)
+    }
+
+    /// Returns the label of a histogram's bar.
+    pub(crate) fn format_range(&self, from: u64, width: u64) -> String {
+        let is_whole = self.unit == MeasureUnit::Ppm && from >= 1_000_000;
+        if width == 1 || is_whole {
+            return self.format(from);
+        }
+        format!("{} to {}", self.format(from), self.format(from.saturating_add(width)))
     }
 
     pub(crate) fn format(&self, value: u64) -> String {
@@ -178,14 +223,24 @@ mod tests {
     #[test]
     fn percentiles_count_from_the_best_value() {
         let steps = distribution(MeasureUnit::Count, (1..=200).rev());
-        assert_eq!(steps.percentiles(), ["100", "180", "198", "200"]);
+        assert_eq!(steps.figures().map(|it| it.1), ["100", "180", "198", "200"]);
         assert_eq!(steps.worst_seed, 0);
         assert_eq!(
             steps.histogram(5),
             (50, vec![(0, 49), (50, 50), (100, 50), (150, 50), (200, 1)])
         );
         let shares = distribution(MeasureUnit::Ppm, (1..=100).map(|percent| percent * 10_000));
-        assert_eq!(shares.percentiles(), ["51 %", "11 %", "2 %", "1 %"]);
+        assert_eq!(shares.figures().map(|it| it.1), ["50.5 %", "51 %", "11 %", "1 %"]);
+    }
+
+    #[test]
+    fn a_measure_is_worse_only_beyond_its_spread() {
+        let times = |from: u64| distribution(MeasureUnit::Ns, from..from + 100);
+        assert!(!times(170).is_worse_than(&times(100)) && times(190).is_worse_than(&times(100)));
+        assert!(!times(100).is_worse_than(&times(500)));
+        let share = |ppm| distribution(MeasureUnit::Ppm, [ppm; 10].into_iter());
+        assert!(share(990_000).is_worse_than(&share(1_000_000)));
+        assert!(!share(999_999).is_worse_than(&share(1_000_000)));
     }
 
     #[test]

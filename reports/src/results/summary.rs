@@ -7,19 +7,21 @@ use crate::results::distribution::Distributions;
 use crate::story::Story;
 use crate::{KeptRun, RunRecord, ScenarioInfo, format_count};
 use interregnum_sim::campaign::Seeds;
-use interregnum_sim::check::PropertyKind;
+use interregnum_sim::check::{Finding, PropertyKind};
 use interregnum_sim::run::outcome::{FaultCount, Observed, Outcome, PropertyOutcome, as_hex};
 use interregnum_sim::run::verdict::{Verdict, VerdictTally};
-use interregnum_sim::scenario::Scenario;
+use interregnum_sim::scenario::{ChaosKind, Scenario};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use sums::{add_counts, add_property};
 
+mod conditions;
 mod part_seeds;
 mod stories;
 mod sums;
 
+pub(crate) use conditions::Conditions;
 pub(crate) use part_seeds::PartSeeds;
 pub(crate) use sums::combine_properties;
 
@@ -103,7 +105,7 @@ pub struct ScenarioSummary {
     /// The ids of the properties that belong to lower layers of the system.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) lower_properties: Vec<String>,
-    /// The distributions of the measures, if there are several seeds.
+    /// The distributions of the measures. A single seed has only those that its system defines.
     #[serde(default, skip_serializing_if = "Distributions::is_empty")]
     pub(crate) distributions: Distributions,
     /// The run with the worst value of the first measure, if a report shows it.
@@ -112,6 +114,12 @@ pub struct ScenarioSummary {
     /// The story of that run, or of the only one, unless it has violated a property.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) story: Option<Story>,
+    /// The settings, the assumptions and the planted bugs. Results of earlier versions lack them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) conditions: Option<Conditions>,
+    /// For each kind of fault, the ids of the properties that were exercised in a run in which it had an effect.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    exercised_under: BTreeMap<String, BTreeSet<String>>,
 }
 
 /// The number of runs with a certain caveat.
@@ -200,6 +208,8 @@ impl ScenarioSummary {
             distributions: Distributions::default(),
             worst: None,
             story: None,
+            conditions: None,
+            exercised_under: BTreeMap::new(),
         }
     }
 
@@ -406,6 +416,16 @@ impl ScenarioSummary {
             let FaultCount { offered, fired, bit, .. } = *fault;
             let sum = self.faults.entry(fault.kind.clone()).or_default();
             sum.add(FaultSum { offered, fired, bit });
+            if bit > 0 {
+                let ids = self.exercised_under.entry(fault.kind.clone()).or_default();
+                for property in &outcome.properties {
+                    let is_exercised =
+                        property.exercised > 0 && property.verdict != Finding::NotJudged;
+                    if is_exercised && !ids.contains(&property.id) {
+                        ids.insert(property.id.clone());
+                    }
+                }
+            }
         }
         add_counts(&mut self.counts, &outcome.counts);
         // The reasons of the verdict name the faults without an effect.
@@ -440,6 +460,9 @@ impl ScenarioSummary {
         add_counts(&mut self.counts, &other.counts);
         for (kind, added) in &other.faults {
             self.faults.entry(kind.clone()).or_default().add(*added);
+        }
+        for (kind, ids) in &other.exercised_under {
+            self.exercised_under.entry(kind.clone()).or_default().extend(ids.iter().cloned());
         }
         for (what, added) in &other.caveats {
             let sum = self.caveats.entry(what.clone()).or_insert(CaveatSum { runs: 0, ..*added });
@@ -541,6 +564,28 @@ impl ScenarioSummary {
         self.explanations.iter().find(|explanation| explanation.seed == run.outcome.seed)
     }
 
+    /// Returns true if a run has exercised the property while this kind of fault had an effect in it. Results of earlier
+    /// versions know both only for all runs together.
+    pub(crate) fn was_exercised_under(&self, property: &PropertyOutcome, kind: &str) -> bool {
+        if let Some(ids) = self.exercised_under.get(kind) {
+            return ids.contains(&property.id);
+        }
+        self.faults.get(kind).is_some_and(|sum| sum.bit > 0)
+            && self
+                .properties
+                .iter()
+                .any(|sum| sum.total.id == property.id && sum.exercised_runs > 0)
+    }
+
+    /// Returns false only for a kind of fault that is known to be beyond the system's claims.
+    pub(crate) fn claims_to_survive(&self, kind: &str) -> bool {
+        let Some(conditions) = &self.conditions else { return true };
+        let Some(kind) = ChaosKind::ALL.iter().find(|known| known.field() == kind) else {
+            return true;
+        };
+        conditions.tolerated.iter().any(|name| name == kind.name())
+    }
+
     /// Returns the properties of one kind.
     pub fn properties_of_kind(&self, kind: PropertyKind) -> impl Iterator<Item = &PropertySum> {
         self.properties.iter().filter(move |sum| sum.total.kind == kind)
@@ -569,7 +614,6 @@ impl ScenarioSummary {
 mod tests {
     use super::*;
     use crate::test_data;
-    use interregnum_sim::check::Finding;
 
     fn outcome(verdict: Finding, exercised: u64, violated: u64) -> PropertyOutcome {
         PropertyOutcome { verdict, exercised, violated, ..test_data::property(Finding::Held) }

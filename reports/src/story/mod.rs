@@ -186,6 +186,9 @@ impl Story {
         let offers = whole_run::offers(words, chronicle, &changes, &lanes);
         let involved = outcome.violation.as_ref().map_or(&[][..], |violation| &violation.nodes);
         story.nodes = scene::most_eventful(histories, &lanes, involved);
+        for history in &mut story.nodes {
+            history.groups = scene::groups_of(chronicle, history.node);
+        }
         story.hidden_nodes = (chronicle.nodes.iter().count() - story.nodes.len()) as u64;
         let calm_ns = words::calm_began_ns(outcome).unwrap_or(u64::MAX);
         story.fault_count =

@@ -11,9 +11,10 @@ use interregnum_sim::run::traced::TracedFault;
 use interregnum_sim::scenario::ChaosKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::cmp::Reverse;
 
 /// The most nodes of a picture. More do not fit on the screen of a phone.
-pub(crate) const MAX_NODES: usize = 8;
+pub(crate) const MAX_NODES: usize = 12;
 /// The most of them that are chosen because a fault has stopped them. The others show where their roles have gone.
 const MAX_STOPPED_NODES: usize = 5;
 /// If a failure names more nodes, they get no precedence, because they would crowd out those that faults have hit.
@@ -55,6 +56,9 @@ pub(crate) struct NodeStates {
     pub(crate) node: u8,
     /// Its name.
     pub(crate) name: String,
+    /// The names of its site and its rack, the largest group first. It is empty if the node is in no group.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) groups: String,
     /// Its conditions. Before the first, it runs.
     pub(crate) conditions: Vec<(u64, Condition)>,
     /// The system's words for its state.
@@ -63,7 +67,13 @@ pub(crate) struct NodeStates {
 
 impl NodeStates {
     pub(super) const fn new(node: NodeId, name: String) -> Self {
-        Self { node: node.0, name, conditions: Vec::new(), descriptions: Vec::new() }
+        Self {
+            node: node.0,
+            name,
+            groups: String::new(),
+            conditions: Vec::new(),
+            descriptions: Vec::new(),
+        }
     }
 
     pub(super) fn set_condition(&mut self, at_ns: u64, condition: Condition) {
@@ -101,7 +111,7 @@ pub(crate) fn moved_first<'l>(lanes: &[&'l RoleLane]) -> Vec<&'l RoleLane> {
 }
 
 /// Returns the nodes that are involved in the failure, then those that faults have stopped, then those that have taken a role
-/// over, and then others.
+/// over, then the other holders of roles, and last the idle ones.
 pub(super) fn most_eventful(
     mut rest: Vec<NodeStates>,
     lanes: &[&RoleLane],
@@ -116,13 +126,25 @@ pub(super) fn most_eventful(
     rest.sort_by_key(|history| history.conditions.first().map_or(u64::MAX, |(at_ns, _)| *at_ns));
     let stopped_count = rest.iter().filter(|history| !history.conditions.is_empty()).count();
     let mut chosen = Vec::from_iter(rest.drain(..stopped_count.min(MAX_STOPPED_NODES)));
-    rest.sort_by_key(|history| !successors.contains(NodeId(history.node)));
+    let terms = lanes.iter().flat_map(|lane| &lane.terms);
+    let holders = NodeSet::from_iter(terms.filter_map(HolderTerm::node).map(NodeId));
+    rest.sort_by_key(|history| {
+        [successors, holders].map(|nodes| !nodes.contains(NodeId(history.node)))
+    });
     chosen.extend(rest);
     if involved.len() <= MAX_INVOLVED_NODES {
         chosen.sort_by_key(|history| !involved.contains(&history.node));
     }
     chosen.truncate(MAX_NODES);
     chosen
+}
+
+/// Returns the names of the groups that have a node, the largest first.
+pub(super) fn groups_of(chronicle: &Chronicle, node: u8) -> String {
+    let mut groups =
+        Vec::from_iter(chronicle.groups.iter().filter(|(_, nodes)| nodes.contains(&node)));
+    groups.sort_by_key(|(_, nodes)| Reverse(nodes.len()));
+    Vec::from_iter(groups.into_iter().map(|(name, _)| name.as_str())).join(", ")
 }
 
 pub(super) fn link_changes(chronicle: &Chronicle, nodes: &[NodeStates]) -> Vec<LinkChange> {
@@ -199,24 +221,35 @@ pub(crate) fn is_held_at(term: &HolderTerm, at_ns: u64) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{Condition, NodeId, NodeStates, most_eventful};
+    use super::*;
+    use interregnum_sim::cluster::clock::TrueTime;
 
-    fn shown_after_crash_of_n10(involved: &[u8]) -> Vec<u8> {
+    fn shown_after_crash_of_n14(lanes: &[&RoleLane], involved: &[u8]) -> Vec<u8> {
         let mut nodes = Vec::new();
-        for node in 0..12 {
+        for node in 0..16 {
             nodes.push(NodeStates::new(NodeId(node), String::new()));
         }
-        nodes[10].set_condition(1, Condition::Down);
-        most_eventful(nodes, &[], involved).iter().map(|history| history.node).collect()
+        nodes[14].set_condition(1, Condition::Down);
+        most_eventful(nodes, lanes, involved).iter().map(|history| history.node).collect()
     }
 
     #[test]
     fn the_picture_of_a_large_cluster_has_the_nodes_of_the_failure() {
-        assert_eq!(shown_after_crash_of_n10(&[9, 11]), [9, 11, 10, 0, 1, 2, 3, 4]);
+        assert_eq!(
+            shown_after_crash_of_n14(&[], &[13, 15]),
+            [13, 15, 14, 0, 1, 2, 3, 4, 5, 6, 7, 8]
+        );
     }
 
     #[test]
     fn a_failure_of_many_nodes_does_not_hide_the_crashed_one() {
-        assert!(shown_after_crash_of_n10(&[0, 1, 2, 3, 4, 5, 6, 7]).contains(&10));
+        assert!(shown_after_crash_of_n14(&[], &Vec::from_iter(0..12)).contains(&14));
+    }
+
+    #[test]
+    fn an_idle_node_does_not_hide_the_holder_of_a_role() {
+        let mut lane = RoleLane::new("rank 0", "worked");
+        lane.begin("n15".to_owned(), TrueTime::ZERO);
+        assert_eq!(shown_after_crash_of_n14(&[&lane], &[])[..3], [14, 15, 0]);
     }
 }

@@ -24,6 +24,8 @@ pub(crate) struct Offer<'f> {
     pub(crate) place: usize,
     pub(crate) nodes: NodeSet,
     pub(crate) fault: Option<&'f TracedFault>,
+    /// False for a fault without which the run would have been the same.
+    pub(crate) has_effect: bool,
     /// The words that stand for one thing, such as an epoch.
     pub(crate) names: BTreeSet<String>,
     /// Moments with the same kind, pattern and cause repeat each other.
@@ -47,6 +49,7 @@ impl Offer<'_> {
             place: if is_first { 1 } else { usize::MAX },
             nodes: NodeSet::EMPTY,
             fault: None,
+            has_effect: true,
             names: BTreeSet::new(),
             pattern: String::new(),
             begins_hang: false,

@@ -2,7 +2,7 @@
 
 use super::fault_kinds::{SEARCHED_FAULTS, is_harsh, is_instant, only_stops, stops_processes};
 use super::node_names::{fold_runs_of_nodes, node_in};
-use super::processes::ProcessChange;
+use super::processes::{ChangeKind, ProcessChange};
 use super::selection::{MAX_LISTED_FAULTS, Offer};
 use super::values::{names_in, readable, tokens};
 use super::words::{self, Words, calm_began_ns, end_ns};
@@ -43,8 +43,7 @@ impl Causes<'_, '_> {
             let moment = &offer.moment;
             let until_ns = moment.until_ns.unwrap_or(u64::MAX);
             let aftermath_ns = MIN_AFTERMATH_NS.max(until_ns - moment.at_ns);
-            let can_be_cause =
-                moment.kind != MomentKind::Repair && offer.fault.is_none_or(|it| it.has_effect);
+            let can_be_cause = moment.kind != MomentKind::Repair && offer.has_effect;
             if can_be_cause && at_ns <= until_ns.saturating_add(aftermath_ns) {
                 let hits = !offer.nodes.intersection(nodes).is_empty();
                 let is_harsh = offer.fault.is_none_or(is_harsh);
@@ -136,6 +135,7 @@ fn fault_offers<'c>(words: Words<'_>, chronicle: &'c Chronicle) -> Vec<Offer<'c>
     for traced in other_faults(words, chronicle) {
         let mut offer = Offer::new(traced.at_ns, MomentKind::Fault, words.fault(traced));
         offer.fault = Some(traced);
+        offer.has_effect = traced.has_effect;
         offer.nodes = traced.nodes;
         for cut in &traced.cuts {
             // Most nodes of the larger side go on as before.
@@ -166,6 +166,8 @@ fn process_offer<'c>(words: Words<'_>, change: &ProcessChange<'c>) -> Offer<'c> 
         Offer { nodes, pattern: format!("{kind:?}"), ..Offer::new(at_ns, moment_kind, what) };
     offer.moment.until_ns = until_ns;
     offer.fault = change.fault;
+    // A change is tied only to a fault with an effect, and only faults pause processes.
+    offer.has_effect = change.fault.is_some() || kind != ChangeKind::Pause;
     offer
 }
 

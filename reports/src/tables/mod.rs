@@ -3,9 +3,11 @@
 //!
 //! | module | content |
 //! | --- | --- |
+//! | `baseline` | the changes since an earlier command |
 //! | `overview` | several scenarios or a campaign: did the properties hold, and were they tested? |
 //! | `scenario` | one scenario, and an audit |
 
+pub(crate) mod baseline;
 pub(crate) mod overview;
 pub(crate) mod reasons;
 mod scenario;

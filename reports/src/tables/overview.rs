@@ -28,12 +28,16 @@ pub(crate) struct Overview {
     /// The counts that follow the verdict, and the effort.
     pub(crate) totals: String,
     pub(crate) effort: String,
+    /// The words that follow the totals if runs have passed in spite of a long outage.
+    pub(crate) outage: String,
     /// The reasons why the results prove less than they seem to.
     pub(crate) doubts: Vec<Text>,
     /// The scenarios that did not pass, or the findings of a campaign.
     pub(crate) failures: Section,
     pub(crate) systems: Section,
-    /// Properties, faults, probes and scenarios.
+    /// Pages show a larger table in place of this one.
+    pub(crate) properties: Section,
+    /// Faults, probes and scenarios.
     pub(crate) details: Vec<Section>,
 }
 
@@ -61,11 +65,11 @@ impl Overview {
         Self {
             verdict: Text::command_verdict(results.command_verdict()),
             totals: format!(
-                "{}: {}{}",
+                "{}: {}",
                 format_count(all.len() as u64, "scenario"),
-                count_scenarios(all.iter()),
-                longest_outage(all)
+                count_scenarios(all.iter())
             ),
+            outage: longest_outage(all),
             effort: format!(
                 "{}, {}, {} of {}",
                 format_count(sum(|summary| summary.runs), "run"),
@@ -81,8 +85,8 @@ impl Overview {
                 .collect(),
             failures: Section::new("Not passed", &columns, not_passed.map(row)),
             systems: systems_section(&systems, planted_bugs_note(all)),
+            properties: properties_section(&systems),
             details: vec![
-                properties_section(&systems),
                 faults_section(&systems),
                 probes_section(&systems),
                 Section::new("Scenarios", &columns, indices.iter().map(row)),
@@ -105,6 +109,7 @@ impl Overview {
             format_count(count, "finding"),
             format_count(scenarios, "scenario")
         );
+        overview.outage.clear();
         let mut by_verdict = count_runs(&campaign.scenarios);
         if by_verdict.is_empty() {
             by_verdict = "0 passed".to_owned();
@@ -133,12 +138,11 @@ impl Overview {
         let proofs = campaign.describe_planted_bugs().map(Text::from);
         overview
             .details
-            .splice(3..3, [inconclusive, Section::new("Self-test", &[], []).with_notes(proofs)]);
+            .splice(2..2, [inconclusive, Section::new("Self-test", &[], []).with_notes(proofs)]);
         overview
     }
 }
 
-/// Returns the words that follow the totals if runs have passed in spite of a long outage.
 fn longest_outage(all: &[ScenarioSummary]) -> String {
     match (all, all.iter().max_by_key(|summary| summary.long_outage_ns())) {
         ([only], _) => only.outage_remark(),
@@ -297,13 +301,13 @@ fn count_scenarios<'s>(summaries: impl Iterator<Item = &'s ScenarioSummary> + Cl
 }
 
 /// The scenarios of one system that have no planted bug to catch. A planted bug that is not expected makes a system of its own.
-struct System<'s> {
-    name: &'s str,
-    scenarios: Vec<&'s ScenarioSummary>,
+pub(crate) struct System<'s> {
+    pub(crate) name: &'s str,
+    pub(crate) scenarios: Vec<&'s ScenarioSummary>,
     /// Without the scenarios that expect a failure, which do not show whether the system works.
-    properties: Vec<PropertySum>,
+    pub(crate) properties: Vec<PropertySum>,
     /// The number of faults with an effect, for each kind that was planned.
-    effects: BTreeMap<&'s str, u64>,
+    pub(crate) effects: BTreeMap<&'s str, u64>,
     /// For each known probe, true if it was reached.
     probes: BTreeMap<&'s str, bool>,
     /// False if only the reached probes are known.
@@ -311,7 +315,7 @@ struct System<'s> {
 }
 
 impl<'s> System<'s> {
-    fn all(summaries: &'s [ScenarioSummary]) -> Vec<Self> {
+    pub(crate) fn all(summaries: &'s [ScenarioSummary]) -> Vec<Self> {
         let mut by_name = BTreeMap::<&str, Vec<_>>::new();
         for summary in summaries.iter().filter(|summary| !summary.expects_planted_bug()) {
             let name = summary.case.mutant.as_ref().unwrap_or(&summary.case.system);
@@ -498,7 +502,7 @@ mod tests {
         let unlisted = test_data::summary("t", 1, &[outcome]);
         let listed = systems_of(&[unlisted.clone().with_probes(&["often", "never"], &[])]);
         assert_eq!(listed.systems.rows[0][5].text, "1 of 2");
-        assert_eq!(listed.details[2].notes[0].text, "none: never");
+        assert_eq!(listed.details[1].notes[0].text, "none: never");
         assert_eq!(systems_of(&[unlisted]).systems.rows[0][5].text, "1");
     }
 
@@ -513,7 +517,7 @@ mod tests {
         }];
         let overview = systems_of(&[test_data::summary("t", 1, &[outcome])]);
         assert!(overview.systems.notes.iter().any(|it| it.text.starts_with("Not fully judged: ")));
-        assert!(overview.details[3].rows[0][4].text.ends_with("clocks are too fast"));
+        assert!(overview.details[2].rows[0][4].text.ends_with("clocks are too fast"));
     }
 
     #[test]

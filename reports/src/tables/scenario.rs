@@ -3,6 +3,7 @@
 use super::{Section, Text, Tone, counted, listed};
 use crate::audit::{AuditResults, AuditedBug, result_label};
 use crate::formatting::{format_count, format_number, format_time};
+use crate::results::summary::Conditions;
 use crate::tables::reasons;
 use crate::{FaultSum, ScenarioSummary};
 use interregnum_sim::check::{Finding, PropertyKind};
@@ -13,8 +14,55 @@ use interregnum_sim::run::stored_text::KNOWN_FAILURE;
 /// Returns the invariants, the liveness properties and the faults of a scenario.
 pub(crate) fn of_scenario(summary: &ScenarioSummary) -> [Section; 3] {
     let [invariants, liveness] = properties(own_first(summary).into_iter());
-    let kinds = summary.faults.iter().map(|(kind, sum)| (&**kind, *sum));
-    [invariants, liveness, faults(kinds).with_notes(untested(summary, false))]
+    [invariants, liveness, faults_of(summary).with_notes(untested(summary, false))]
+}
+
+pub(crate) fn faults_of(summary: &ScenarioSummary) -> Section {
+    faults(summary.faults.iter().map(|(kind, sum)| (&**kind, *sum)))
+}
+
+/// Returns the number of planted bugs that a property must catch, with their names as its detail.
+pub(crate) fn proving_bugs(summary: &ScenarioSummary, id: &str) -> Text {
+    let Some(conditions) = &summary.conditions else { return "–".into() };
+    let bugs = conditions.planted_bugs.get(id).map_or(&[][..], Vec::as_slice);
+    Text::number(bugs.len() as u64).with_detail(bugs.join(", "))
+}
+
+/// Returns the invariants and the liveness properties of the system itself, or those of its lower layers, each with its planted
+/// bugs.
+pub(crate) fn proven_properties(summary: &ScenarioSummary, of_lower_layers: bool) -> [Section; 2] {
+    let all = summary.properties.iter().map(|sum| &sum.total);
+    let mut sections =
+        properties(all.filter(|it| summary.lower_properties.contains(&it.id) == of_lower_layers));
+    for section in &mut sections {
+        section.columns.push(">Planted bugs".to_owned());
+        for row in &mut section.rows {
+            row.push(proving_bugs(summary, &row[0].text));
+        }
+    }
+    sections
+}
+
+/// Says whether the faults have stayed within the assumptions of the system.
+pub(crate) fn within_assumptions(summary: &ScenarioSummary, conditions: &Conditions) -> Text {
+    let mut violations = summary.runs_to_explain().filter_map(|run| run.outcome.violation.as_ref());
+    if !conditions.beyond.is_empty() {
+        Text::toned(
+            Tone::Doubtful,
+            format!("The scenario goes beyond them: {}.", conditions.beyond.join(", ")),
+        )
+    } else if let Some(broken) = violations.find_map(|violation| violation.broken.as_ref()) {
+        Text::toned(Tone::Doubtful, format!("{broken}."))
+    } else if summary.properties.iter().any(|sum| sum.total.verdict == Finding::NotJudged) {
+        Text::toned(
+            Tone::Doubtful,
+            format!("Some properties were not judged, because {}.", why_not_judged(summary)),
+        )
+    } else if !summary.caveats.is_empty() {
+        Text::toned(Tone::Doubtful, "Not everything was judged; the reasons follow the invariants.")
+    } else {
+        Text::toned(Tone::Good, "No run has reported a fault beyond them.")
+    }
 }
 
 /// Returns the system's own properties, and then those of its lower layers.

@@ -13,6 +13,7 @@ mod decode;
 mod decode_error;
 mod delay_table;
 mod document;
+mod each;
 mod fault;
 mod file_form;
 mod hash;
@@ -52,9 +53,10 @@ pub use scenario::{
 pub use target::{Target, split_role_and_part};
 pub use validation::{ScenarioChecker, SystemNames};
 
-/// Items for the built-in systems. They may change in any release.
+/// Items for the other crates of this project. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::each::{for_one_node, nodes_of_each, target_of_each};
     pub use crate::quantity::{allow_duration, read_range};
 }
 

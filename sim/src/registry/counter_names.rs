@@ -4,7 +4,7 @@ use crate::check::planted_bugs::DEVIATIONS;
 use crate::cluster::event::EventKind;
 use crate::registry::AnySystem;
 use crate::run::verdict::{CLIENT_WAIT, CLIENTS_NEVER_SERVED};
-use crate::run::{LEADER_COUNTS, WALL_CLOCK_READ};
+use crate::run::{LEADER_COUNTS, SERVED_UNDER_LOSS, WALL_CLOCK_READ};
 use crate::scenario::Scenario;
 use serde_json::{Value, json};
 
@@ -13,8 +13,15 @@ use serde_json::{Value, json};
 #[must_use]
 pub fn common_counter_names() -> Vec<&'static str> {
     let kinds = EventKind::ALL.iter().map(|kind| kind.name());
-    let others =
-        ["calls", "served", CLIENTS_NEVER_SERVED, CLIENT_WAIT, WALL_CLOCK_READ, DEVIATIONS];
+    let others = [
+        "calls",
+        "served",
+        SERVED_UNDER_LOSS,
+        CLIENTS_NEVER_SERVED,
+        CLIENT_WAIT,
+        WALL_CLOCK_READ,
+        DEVIATIONS,
+    ];
     kinds.chain(LEADER_COUNTS).chain(others).collect()
 }
 

@@ -32,7 +32,7 @@ use crate::run::monitor::{Cancelled, Monitor};
 use crate::run::outcome::Outcome;
 use crate::run::trace::Recorder;
 use crate::scenario::{ChaosKind, Mistake, Scenario};
-use crate::system::{Measure, Recommendation, RunTotals, TimingFigure};
+use crate::system::{Measure, Recommendation, RunTotals, TimingFigure, Tolerance};
 use live::LiveScenario;
 use schemars::Schema;
 use serde_json::Value;
@@ -277,6 +277,11 @@ pub trait PreparedScenario: Send + Sync {
     /// Returns the kinds of random faults that the system claims to survive.
     fn survives(&self) -> &'static [ChaosKind] {
         ChaosKind::ALL
+    }
+
+    /// Returns all that the system claims to survive, if that is known.
+    fn tolerance(&self) -> Option<Tolerance> {
+        None
     }
 
     /// Returns the scenario with everything that `seed` chooses written as explicit fields, so that single faults can

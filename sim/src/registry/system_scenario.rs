@@ -8,7 +8,7 @@ use crate::registry::live::{
     self, FollowedCluster, LiveClients, LiveProcess, LiveScenario, RecordedCluster,
 };
 use crate::registry::{PreparedScenario, warnings};
-use crate::run::configured_system::WithSetup;
+use crate::run::configured_system::{ConfiguredSystem as _, WithSetup};
 use crate::run::monitor::{Cancelled, CancelledWith, Monitor, NoMonitor};
 use crate::run::outcome::Outcome;
 use crate::run::programs::programs_of;
@@ -20,7 +20,9 @@ use crate::run::{plan, rerun, run};
 use crate::scenario::{ChaosKind, ChaosSettings, Members, Mistake, Scenario, decode_settings};
 use crate::system::choice_setting::ChoiceSetting;
 use crate::system::profile::Profile;
-use crate::system::{RandomSettings, Recommendation, RunTotals, Setup, System, TimingFigure};
+use crate::system::{
+    RandomSettings, Recommendation, RunTotals, Setup, System, TimingFigure, Tolerance,
+};
 use interregnum_core::encoded::EncodableMachine;
 use interregnum_core::{LocalTime, NodeSet, Span};
 use schemars::{Schema, schema_for};
@@ -324,6 +326,8 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
         let system = WithSetup { system: &*self.system, setup: &self.setup() };
         warnings.extend(warnings::clock_errors(&system));
         warnings.extend(warnings::shortened_faults(&self.scenario));
+        warnings.extend(warnings::repairs_without_overlap(&self.scenario));
+        warnings.extend(warnings::forgotten_links(&self.scenario));
         warnings.extend(plan::unusable_kinds(&system));
         let has_client_nodes = Profile::of(&*self.system).has_client_nodes;
         if has_client_nodes && self.scenario.workload.contains_key("clients") {
@@ -412,6 +416,10 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
 
     fn survives(&self) -> &'static [ChaosKind] {
         self.system.tolerance(&self.setup()).kinds
+    }
+
+    fn tolerance(&self) -> Option<Tolerance> {
+        Some(WithSetup { system: &*self.system, setup: &self.setup() }.common_tolerance())
     }
 
     fn explicit(&self, seed: u64) -> Option<Scenario> {

@@ -6,6 +6,8 @@ use crate::check::planted_bugs::DEVIATIONS;
 use crate::check::{Property, PropertyKind};
 use crate::registry::{AnySystem, Registry, common_counter_names, system_counter_names};
 use crate::run::configured_system::ConfiguredSystem;
+use crate::run::plan::nodes_that_fail_alone;
+use crate::scenario::internal::target_of_each;
 use crate::scenario::{
     ChaosLimits, ChaosSettings, CommandKind, Expectation, ExpectedResult, Fault, FaultFamily,
     Members, Mistake, NamedKind, Scenario, ScenarioChecker, SystemNames, Target, path_step,
@@ -65,6 +67,7 @@ pub(super) fn check_against_setup(system: &dyn ConfiguredSystem) -> Vec<Mistake>
     mistakes.extend(unknown_clients(system));
     mistakes.extend(impossible_commands(system));
     mistakes.extend(unknown_hosts(system));
+    mistakes.extend(changing_targets_of_each(system));
     if scenario.expect.at_most.is_empty() {
         return mistakes;
     }
@@ -106,6 +109,21 @@ fn unknown_clients(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
         (highest >= count).then(|| Mistake::new(format!("faults[{index}]"), message))
     });
     mistakes.collect()
+}
+
+/// Returns a mistake for each fault that has a role or a random choice within `each`.
+fn changing_targets_of_each(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
+    let mut mistakes = Vec::new();
+    for (index, fault) in system.scenario().faults.iter().enumerate() {
+        if target_of_each(fault, system.target_words()).is_some()
+            && nodes_that_fail_alone(system, fault).is_none()
+        {
+            let message = "the nodes within `each` must be known before the run";
+            let help = "give \"all\", a group, a kind of nodes, or the numbers of whole nodes";
+            mistakes.push(Mistake::new(format!("faults[{index}]"), message).with_help(help));
+        }
+    }
+    mistakes
 }
 
 /// Returns a mistake for each target such as `db-7` that has the name of a kind, but is none of its nodes.

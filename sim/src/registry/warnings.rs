@@ -2,8 +2,12 @@
 
 use crate::run::configured_system::ConfiguredSystem;
 use crate::run::plan::may_fail;
-use crate::scenario::{ChaosKind, ExpectedResult, LinkKind, Mistake, Scenario, Target, path_step};
+use crate::scenario::{
+    ChaosKind, ExpectedResult, GroupDelay, LinkKind, Mistake, Repetition, Scenario, Target,
+    path_step,
+};
 use crate::system::profile::PROGRAMS_SYSTEM;
+use std::collections::BTreeMap;
 
 /// Warns about clock errors that exceed what the system assumes, if properties that depend on clocks are judged.
 pub(super) fn clock_errors(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
@@ -135,6 +139,74 @@ pub(super) fn overlapping_targets(scenario: &Scenario, roles: &[&str]) -> Vec<Mi
                     .with_help("put random choices last"),
             );
         }
+    }
+    warnings
+}
+
+/// Warns about a random node that fails for so long that independent failures would often overlap.
+pub(super) fn repairs_without_overlap(scenario: &Scenario) -> Vec<Mistake> {
+    /// From this ratio of the time between two faults to their length on, few of them would overlap.
+    const RARE: u64 = 5;
+    let mut warnings = Vec::new();
+    for (index, every) in scenario.repetitions() {
+        let fault = &scenario.faults[index];
+        if let Repetition::Mean(mean) = every
+            && fault.targets() == [&Target::Random(1)]
+            && fault.lasts.is_some_and(|lasts| lasts.0.times(RARE) > mean.0)
+        {
+            let message = "this fault begins again only after it has ended, so it never hits two nodes at once";
+            let help = "for nodes that fail independently, give the target \"each\", and the mean time of one node";
+            warnings.push(Mistake::new(format!("faults[{index}].every"), message).with_help(help));
+        }
+    }
+    warnings
+}
+
+/// Warns about links that `network.between` has probably forgotten. A site is a group that it lists as distant from another one.
+pub(super) fn forgotten_links(scenario: &Scenario) -> Vec<Mistake> {
+    let Some(table) = scenario.delay_table() else { return Vec::new() };
+    let mut sites = BTreeMap::new();
+    for GroupDelay { groups, delay, .. } in &table.between {
+        if groups[0] != groups[1] && delay.mean > table.usual.mean {
+            sites.extend(
+                groups.iter().filter_map(|name| scenario.cluster.groups.get_key_value(name)),
+            );
+        }
+    }
+    let usual = table.usual.mean;
+    let mut warnings = Vec::new();
+    for (one, one_nodes) in &sites {
+        for (other, other_nodes) in sites.iter().filter(|(other, _)| *other > one) {
+            let is_listed = |it: &GroupDelay| it.groups.contains(one) && it.groups.contains(other);
+            let is_near = |node: &u8| {
+                let mut delays =
+                    other_nodes.iter().map(|to| table.delay(&scenario.cluster, *node, *to));
+                delays.any(|delay| delay == table.usual)
+            };
+            if !table.between.iter().any(is_listed)
+                && one_nodes.iter().all(|node| !other_nodes.contains(node))
+                && one_nodes.iter().any(is_near)
+            {
+                let message = format!(
+                    "no entry has the groups `{}` and `{}`, so messages between them take only {usual}",
+                    one.escape_debug(),
+                    other.escape_debug()
+                );
+                let help = "add an entry for them, even if that delay is right";
+                warnings.push(Mistake::new("network.between", message).with_help(help));
+            }
+        }
+    }
+    let is_outside = |node: &u8| sites.values().all(|nodes| !nodes.contains(node));
+    let outside = Vec::from_iter((0..scenario.cluster.nodes).filter(is_outside));
+    if !sites.is_empty() && !outside.is_empty() {
+        let message = format!(
+            "the nodes {outside:?} are in no group of `network.between`, so they reach every site in {usual}"
+        );
+        warnings.push(
+            Mistake::new("cluster.groups", message)
+                .with_help("add them to a group that `network.between` lists"),
+        );
     }
     warnings
 }

@@ -38,6 +38,8 @@ pub struct Chronicle {
     pub parts: &'static [&'static str],
     /// All nodes, including shared disks.
     pub nodes: NodeSet,
+    /// The sites and racks of the scenario, each with its nodes.
+    pub groups: BTreeMap<String, Vec<u8>>,
     claim_count: usize,
     descriptions: BTreeMap<NodeId, String>,
     cut_links: Vec<NodeSet>,
@@ -70,9 +72,13 @@ pub enum Entry {
 }
 
 impl Chronicle {
-    pub(super) fn new(parts: &'static [&'static str], nodes: NodeSet) -> Self {
+    pub(super) fn new(
+        parts: &'static [&'static str],
+        nodes: NodeSet,
+        groups: BTreeMap<String, Vec<u8>>,
+    ) -> Self {
         let cut_links = vec![NodeSet::EMPTY; nodes.iter().count()];
-        Self { parts, nodes, cut_links, ..Self::default() }
+        Self { parts, nodes, groups, cut_links, ..Self::default() }
     }
 
     pub(super) fn add(&mut self, now: TrueTime, entry: Entry) {

@@ -53,6 +53,7 @@ pub(crate) use faults::lost_changes::{LostChange, entries_for};
 pub(crate) use leader_counts::LEADER_COUNTS;
 pub use observers::WALL_CLOCK_READ;
 pub use plan::time_until_calm;
+pub(crate) use service::SERVED_UNDER_LOSS;
 
 use crate::check::common::PANIC;
 use crate::check::{Check, Failure, View};
@@ -298,7 +299,11 @@ impl<'r, S: System> Run<'r, S> {
         observers.ends_claims = S::ends_claims;
         observers.parts = system.parts();
         if monitor.chronicle_slot().is_some() {
-            observers.keep_chronicle(system.storyteller(), NodeSet::first(node_count));
+            observers.keep_chronicle(
+                system.storyteller(),
+                NodeSet::first(node_count),
+                &scenario.cluster.groups,
+            );
         }
         let mut timeline =
             Timeline::new(seed, &cluster, client_count, &plan.network, &scenario.disks, observers);
@@ -494,12 +499,23 @@ impl<'r, S: System> Run<'r, S> {
 
     /// Returns the reason for ending a run that spent its budget of events.
     fn describe_event_limit(&self) -> String {
+        /// A call of a built-in system with a few nodes takes less than a third of this.
+        const MIN_IDLE_EVENTS_PER_CALL: u64 = 200;
         let limit = self.setup.scenario.max_events;
         let now = self.timeline.time();
         let delivered = self.timeline.observers.delivered_count();
+        let settings = self.system.beat_settings().join("` or `");
+        let served = self.timeline.observers.service.served_count;
+        let is_busy = limit / served.max(1) < MIN_IDLE_EVENTS_PER_CALL;
+        let advice = if settings.is_empty() || is_busy {
+            "raise `max_events`, or reduce the load".to_owned()
+        } else {
+            format!(
+                "only {served} calls were served, so most events were idle beats; lengthen `{settings}`, or raise `max_events`"
+            )
+        };
         format!(
-            "the budget of {limit} events was spent at {now}, {delivered} of them delivered: raise \
-             `max_events`, or reduce the load"
+            "the budget of {limit} events was spent at {now}, {delivered} of them delivered: {advice}"
         )
     }
 

@@ -165,8 +165,9 @@ impl<'r, M: Machine> Observers<'r, M> {
         &mut self,
         storyteller: Option<Box<dyn Storyteller<M>>>,
         nodes: NodeSet,
+        groups: &BTreeMap<String, Vec<u8>>,
     ) {
-        self.chronicle = Some(Chronicle::new(self.parts, nodes));
+        self.chronicle = Some(Chronicle::new(self.parts, nodes, groups.clone()));
         self.watched_kinds = EventKinds::of(EventKind::ALL);
         self.watches_steps |= storyteller.is_some();
         self.sees_all = true;

@@ -488,6 +488,12 @@ pub trait System: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// Returns the JSON paths of the settings that decide how often idle nodes act, such as `settings.heartbeat`. A run that
+    /// spends its events without many calls advises longer times for them.
+    fn beat_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     /// Returns the figures that help users to choose settings, as measured in runs with these settings.
     fn figures(&self, setup: &Setup<'_, Self>, totals: RunTotals<'_>) -> Vec<TimingFigure> {
         Vec::new()
@@ -552,7 +558,7 @@ pub trait System: Send + Sync + 'static {
         Vec::new()
     }
 
-    /// Returns the measures of one run, in place of its longest time without a leader.
+    /// Returns the measures of one run. If one of them is a time, reports leave out the longest time without a leader.
     fn measures(&self, run: RunTotals<'_>) -> Vec<Measure> {
         Vec::new()
     }

@@ -26,6 +26,7 @@ use crate::exit::{CliError, CliResult, Exit};
 use crate::input;
 use crate::io::Io;
 use crate::output::report_folder::remove_report;
+use crate::signals::catch_interrupts;
 use crate::workload::describe_untried;
 use findings::RETRY_SEEDS;
 use interregnum_core::Fingerprint;
@@ -61,6 +62,10 @@ pub(crate) fn fuzz(program: &Program, args: &FuzzArgs, io: &mut Io) -> CliResult
     let mut plan = CampaignPlan::new(program, args, io)?;
     let _lock = folder::claim(&args.out)?;
     let state = plan.load_state(io)?;
+    if io.handles_signals() {
+        // The first line of the journal may already exceed a limit on the size of files.
+        catch_interrupts();
+    }
     let session = CampaignSession::begin(&plan, state, io)?;
     // If this campaign is killed, the report of an earlier one must not be taken for its own.
     remove_report(&args.out)?;
@@ -230,7 +235,7 @@ impl<'s> CampaignPlan<'s> {
             let case = self.program.scenario_info(path, loaded);
             let mut summary = ScenarioSummary::new(case, &loaded.scenario, seeds);
             if let Some(system) = self.program.registry.find(&loaded.scenario.system) {
-                summary = summary.of_system(system);
+                summary = summary.of_system(system).with_conditions(&self.program.registry, loaded);
             }
             scenarios.push(summary.with_probes(&loaded.prepared.probes(), &scenarios));
         }

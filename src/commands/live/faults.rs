@@ -43,6 +43,9 @@ impl<'s> FaultSchedule<'s> {
         if !scenario.node_settings.is_empty() {
             return Err("`node_settings` are only simulated".to_owned());
         }
+        if !scenario.repetitions().is_empty() {
+            return Err("`every` is only simulated; list each fault in `faults`".to_owned());
+        }
         let mut changes = BTreeSet::new();
         for (number, fault) in (0_u32..).zip(&scenario.faults) {
             effects_of(fault, &FaultTargets::default(), std::iter::empty(), scenario)

@@ -3,6 +3,7 @@
 mod failures;
 mod rest_places;
 
+use super::report::read_baseline;
 use super::{outdated_history, start_threads};
 use crate::Program;
 use crate::args::{DEFAULT_SEED, OutputArgs, ResultFormat, RunArgs, default_seed, verbosity};
@@ -14,6 +15,7 @@ use crate::output::result_output::ResultOutput;
 use crate::progress::RunProgress;
 use crate::signals::is_interrupted;
 use failures::Original;
+use interregnum_reports::internal::changes_since;
 use interregnum_reports::json::CommandResults;
 use interregnum_reports::{
     KeptRun, RunRecord, ScenarioSummary, format_count, format_time, shell_quoted, terminal,
@@ -92,6 +94,7 @@ pub(crate) fn run(program: &Program, args: &RunArgs, io: &mut Io) -> CliResult {
         tells_stories: scenarios.len() <= MAX_TOLD_SCENARIOS,
         started: Instant::now(),
     };
+    session.output.baseline = args.baseline.as_deref().map(read_baseline);
     session.renew_histories(&mut scenarios);
     Ok(session.run_all(&scenarios))
 }
@@ -337,6 +340,9 @@ impl RunSession<'_> {
                 system.take_rest_places();
             }
         }
+        if self.args.out.is_some() || self.args.output.format != ResultFormat::Human {
+            summary = summary.with_conditions(&self.program.registry, loaded);
+        }
         // The result of a single run is printed right after this.
         let is_printed = self.args.output.format == ResultFormat::Human;
         let is_printed_next = seeds.count == 1 && is_printed && self.regressions.is_none();
@@ -488,6 +494,10 @@ impl RunSession<'_> {
             if !is_interrupted() {
                 self.print_real_time();
             }
+        }
+        if let Some(baseline) = &self.output.baseline {
+            let changes = changes_since(self.output.io.style(), baseline, &self.summaries);
+            self.output.print_text(&changes);
         }
         if !quiet && let Some(page) = page {
             self.output.io.print_report_path(page);

@@ -245,6 +245,10 @@ impl<S: SubstrateSystem> System for ElectionSystem<S> {
         setup.settings.unworkable(setup.scenario).into_iter().collect()
     }
 
+    fn beat_settings(&self) -> &'static [&'static str] {
+        &["settings.grant", "settings.check_every"]
+    }
+
     fn vary(&self, variation: &mut RandomSettings) {
         settings::vary(variation);
         S::vary(variation);

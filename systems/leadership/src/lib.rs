@@ -66,6 +66,7 @@ use interregnum_sim::system::{
     ChangeRequest, Chunk, EndOfClaims, FullRecovery, Membership, RandomSettings, Setup,
     SlowService, Slowness, Storyteller, SufficientSets, System, Tolerance, Workload, concat_names,
 };
+use interregnum_sim::system::{Measure, MeasureUnit, RunTotals};
 use process::{PART_NAMES, Process};
 use serde_json::Value;
 
@@ -230,6 +231,10 @@ impl System for LeadershipSystem {
         settings.short_session(scenario).into_iter().chain(settings.unworkable(scenario)).collect()
     }
 
+    fn beat_settings(&self) -> &'static [&'static str] {
+        &["settings.log.heartbeat", "settings.beat"]
+    }
+
     fn vary(&self, variation: &mut RandomSettings) {
         settings::vary(variation);
     }
@@ -375,7 +380,12 @@ impl System for LeadershipSystem {
     }
 
     fn counters(&self) -> &'static [&'static str] {
-        &["elections", "acted", "refused", "news"]
+        &["elections", leaders::HEALTHY_FAILOVERS, "acted", "refused", "news"]
+    }
+
+    fn measures(&self, run: RunTotals<'_>) -> Vec<Measure> {
+        let count = run.get(leaders::HEALTHY_FAILOVERS);
+        vec![Measure::new("Failovers from a healthy leader", MeasureUnit::Count, count)]
     }
 }
 

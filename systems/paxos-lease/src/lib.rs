@@ -153,6 +153,10 @@ impl System for PaxosLeaseSystem {
         setup.settings.unworkable(setup.scenario)
     }
 
+    fn beat_settings(&self) -> &'static [&'static str] {
+        &["settings.grant", "settings.attempt"]
+    }
+
     fn vary(&self, variation: &mut RandomSettings) {
         settings::vary(variation);
     }

@@ -128,6 +128,10 @@ macro_rules! implement_system {
                 }
             }
 
+            fn beat_settings(&self) -> &'static [&'static str] {
+                &["settings.heartbeat"]
+            }
+
             fn vary(&self, variation: &mut RandomSettings) {
                 settings::vary(variation);
             }

@@ -56,6 +56,7 @@ use interregnum_core::recovery::{
 };
 use interregnum_paxos::stack;
 use interregnum_sim::check::PropertyKind;
+use interregnum_sim::internal::ChoiceSetting;
 use interregnum_sim::prelude::*;
 use interregnum_sim::system::{Chunk, Measure, Recommendation, RunTotals, TimingFigure};
 use process::Process;
@@ -103,6 +104,7 @@ impl System for RecoverySystem {
     const MESSAGE_CLASSES: &'static [&'static str] = targets::MESSAGE_CLASSES;
     const RECORD_KINDS: &'static [&'static str] = &targets::RECORD_KINDS;
     const SEAMS: &'static [&'static str] = targets::SEAMS;
+    const CHOICE_SETTINGS: &'static [ChoiceSetting] = &[settings::STEP_SPREAD];
 
     fn properties(&self) -> Vec<Property> {
         use properties::{FL1, FS4, FS5, FS6, FS11, FS12, FS13, FS14, FS16, FS19, FS20, FS21};
@@ -151,6 +153,9 @@ impl System for RecoverySystem {
         &self,
         setup: &Setup<'_, Self>,
     ) -> Result<Box<dyn Workload<Process>>, Vec<Mistake>> {
+        if let Some(mistake) = setup.settings.excess_of_events(setup.scenario) {
+            return Err(vec![mistake]);
+        }
         setup.load.client_settings(setup.scenario).adaptive_workload(setup.load.clone())
     }
 
@@ -246,6 +251,10 @@ impl System for RecoverySystem {
         let Setup { settings, scenario, .. } = *setup;
         let of_log = [settings.unworkable(scenario), settings.endless_backlog(scenario)];
         of_log.into_iter().flatten().chain(settings.endless_waits(scenario)).collect()
+    }
+
+    fn beat_settings(&self) -> &'static [&'static str] {
+        &["settings.beat", "settings.step"]
     }
 
     fn vary(&self, variation: &mut RandomSettings) {

@@ -5,8 +5,9 @@ use interregnum_core::paxos::CorrectRules;
 use interregnum_core::recovery::{Config, ConfigError, LossPolicy, Rules, Settings};
 use interregnum_paxos::internal::{time_for_two_renewals, with_slow_log};
 use interregnum_paxos::{Heartbeat, PaxosSettings, stack};
+use interregnum_sim::internal::ChoiceSetting;
 use interregnum_sim::prelude::*;
-use interregnum_sim::scenario::{Cluster, Delay, Duration, Scenario};
+use interregnum_sim::scenario::{Cluster, Delay, Duration, ExpectedResult, Scenario};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -53,7 +54,8 @@ pub struct RecoverySettings {
     pub elects_director: bool,
     /// The settings of the log. By default, its rounds last at least as long as `beat`, if that is a second or more.
     pub log: PaxosSettings,
-    /// The average time of a step of the job.
+    /// The average time that one rank computes for a step. A step waits for its slowest rank, so it takes longer: with 8 ranks
+    /// and the default `step_spread`, a `step` of 60s takes 83s.
     pub step: Duration,
     /// The number of steps from one checkpoint to the next.
     #[schemars(range(min = 1, max = 1_000_000_000_000_000_u64))]
@@ -84,6 +86,12 @@ impl Default for RecoverySettings {
         }
     }
 }
+
+pub(super) const STEP_SPREAD: ChoiceSetting = ChoiceSetting {
+    name: "step_spread",
+    about: "The most by which the time of a rank's step differs from `step`. Each rank draws its time anew for each step.",
+    words: &["50%", "40%", "30%", "20%", "10%", "5%", "2%", "1%", "0%"],
+};
 
 /// The number of epochs that may fail after the faults. The faults interrupt one, and one contains a node that turns
 /// out to be unusable. Two leave out the wrong one of two nodes. Two more fail because a node is left out only after
@@ -148,20 +156,24 @@ impl RecoverySettings {
         }
     }
 
-    fn step_window(&self) -> Window {
+    fn step_window(&self, scenario: &Scenario) -> Window {
+        let percent = STEP_SPREAD.word_in(scenario).trim_end_matches('%').parse().unwrap_or(0);
         let step = self.step.0;
-        Window { min: step.mul_div_floor(1, 2), max: step.mul_div_floor(3, 2) }
+        Window {
+            min: step.mul_div_floor(100 - percent, 100),
+            max: step.mul_div_floor(100 + percent, 100),
+        }
     }
 
     /// Returns the settings of a node. `patience` must cover the longest wait for another node: it hears of an epoch
     /// with the next heartbeat, writes the roster and answers, or it computes a step and makes a checkpoint durable.
     /// The factor four allows for lost messages. The other node may still be in the previous step, so two steps count.
     /// `recovery` allows for four such waits in a row before an epoch runs.
-    pub(super) fn core_settings(&self, scenario: &Scenario) -> Settings {
+    pub(crate) fn core_settings(&self, scenario: &Scenario) -> Settings {
         let delay = scenario.network.delay.longest();
         let sync = scenario.disks.sync.longest();
         let beat = self.beat.map_or(delay.max(Span::millis(50)), |beat| beat.0);
-        let work = self.step_window();
+        let work = self.step_window(scenario);
         let saving = self.checkpoint_takes.0;
         let longest_step = work.max.times(self.highest_share(scenario)) + saving;
         // The node that waits may have the fastest clock, and the other one the slowest.
@@ -251,6 +263,50 @@ impl RecoverySettings {
             let help = format!("make it far less than {most_steps}, or `settings.step` shorter");
             Mistake::new(path, message).with_help(help)
         })
+    }
+
+    /// Returns a mistake if the default budget of events cannot last for the duration. In each beat and each step, all nodes send
+    /// to each other, so such a run would compute for minutes and prove nothing.
+    pub(super) fn excess_of_events(&self, scenario: &Scenario) -> Option<Mistake> {
+        /// The log, timers and disks add up to this many times the estimate in a small cluster.
+        const MARGIN: u64 = 5;
+        let Settings { nodes, ranks, beat, work, saving, .. } = self.core_settings(scenario);
+        let duration = scenario.duration?;
+        let messages = |count: u8, period: Span| {
+            let pairs = u64::from(count) * u64::from(count.saturating_sub(1));
+            (duration.0.as_nanos() / period.as_nanos().max(1)).saturating_mul(pairs)
+        };
+        let longest_step = work.max + saving + scenario.network.delay.longest();
+        let events_with =
+            |beat| messages(nodes, beat).saturating_add(messages(ranks, longest_step));
+        let budget = scenario.max_events;
+        // A stored failure, and a run that expects one, may end long before its duration.
+        let may_end_early = scenario.seed.is_some()
+            || scenario.mutant.is_some()
+            || scenario.expect.observed != ExpectedResult::Held;
+        let is_default = budget == Scenario::new(&scenario.system).max_events;
+        if events_with(beat) <= budget || may_end_early || !is_default {
+            return None;
+        }
+        let message = format!(
+            "in {duration}, the heartbeats and steps of {nodes} nodes take more than {} million events, but a run has {} million",
+            events_with(beat) / 1_000_000,
+            budget / 1_000_000
+        );
+        let mut cures = Vec::new();
+        let mut needed = events_with(beat);
+        if beat.times(2) < self.step.0 {
+            cures.push(format!("set `settings.beat` to {}, in place of {beat}", self.step));
+            needed = events_with(self.step.0);
+        }
+        if needed.saturating_mul(MARGIN) > budget {
+            let limit = needed.div_ceil(1_000_000).saturating_mul(MARGIN * 1_000_000);
+            cures.push(format!(
+                "add `\"max_events\": {limit}`; a million events take about two seconds"
+            ));
+        }
+        let help = cures.join(", and ");
+        Some(Mistake::new("duration", message).with_help(help))
     }
 
     /// Returns a warning if the log's window is so small that each epoch is abandoned before all ranks are ready.

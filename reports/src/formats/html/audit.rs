@@ -104,8 +104,7 @@ fn bug_page(row: &AuditedBug, run: &KeptRun, suffix: &str, version: &str) -> Rep
             }
         }
         main {
-            (run::article(super::ShownRun::new(run, None), row.case.as_ref(), &steps))
-            (checked_properties(run))
+            (run::article(super::ShownRun::new(run, None), row.case.as_ref(), &steps, Some(checked_properties(run))))
         }
         (footer("../audit.json"))
     };
@@ -119,9 +118,7 @@ fn checked_properties(run: &KeptRun) -> Markup {
         .iter()
         .map(|it| (&*it.kind, FaultSum { offered: it.offered, fired: it.fired, bit: it.bit }));
     html! {
-        section.scenario {
-            @for section in &tables::properties(run.outcome.properties.iter()) { (table::section(section)) }
-            (table::section(&tables::faults(faults)))
-        }
+        @for section in &tables::properties(run.outcome.properties.iter()) { (table::section(section)) }
+        (table::folded_section(&tables::faults(faults)))
     }
 }

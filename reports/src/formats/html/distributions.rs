@@ -3,7 +3,7 @@
 use super::table;
 use crate::formats::bars::chart::{BOTTOM, MAX_VALUE, RULE, axes, picture};
 use crate::formatting::format_number;
-use crate::results::distribution::{Distribution, Distributions, PERCENTILES};
+use crate::results::distribution::{Distribution, Distributions};
 use maud::{Markup, html};
 use plotters::prelude::*;
 
@@ -26,9 +26,9 @@ pub(super) fn section(all: &Distributions) -> Markup {
 }
 
 fn percentiles(distribution: &Distribution) -> Markup {
-    let mut columns = Vec::from(PERCENTILES.map(|name| format!(">{name}")));
+    let mut columns = Vec::from(distribution.figures().map(|(name, _)| format!(">{name}")));
     columns.push(">its seed".to_owned());
-    let mut cells = Vec::from(distribution.percentiles());
+    let mut cells = Vec::from(distribution.figures().map(|(_, value)| value));
     cells.push(format!("{:#x}", distribution.worst_seed));
     table::plain(&columns, &[cells])
 }

@@ -1,11 +1,12 @@
 //! Creates the first page of a report on a command's results.
 
 use super::{
-    MAX_SCENARIOS, PageBudget, ReportFile, ScenarioSummary, footer, html_page, scenario, table,
-    timeline,
+    MAX_SCENARIOS, PageBudget, ReportFile, ScenarioSummary, coverage, footer, html_page, scenario,
+    table, timeline,
 };
 use crate::fuzz::{CampaignResults, Course};
 use crate::json::{CommandResults, CommandVerdict};
+use crate::tables::baseline::Baseline;
 use crate::tables::count_runs;
 use crate::tables::overview::{Overview, describe_held};
 use maud::{Markup, html};
@@ -16,6 +17,7 @@ use std::path::Path;
 pub(crate) fn of_run(
     results: &CommandResults<'_>,
     campaign: Option<(&CampaignResults, &Course)>,
+    baseline: Option<&Baseline>,
     version: &str,
 ) -> Vec<ReportFile> {
     let results_file = if campaign.is_some() { "fuzz.json" } else { "results.json" };
@@ -49,19 +51,20 @@ pub(crate) fn of_run(
         "caught".clone_into(&mut overview.verdict.text);
     }
     let mut budget = PageBudget::new(results_file, version);
+    let is_suite = only.is_none() && !has_stories;
     let body = html! {
         header {
             // The hashes of real programs follow the slash.
             p.soft title=(version) { "Interregnum " (version.split('/').next().unwrap_or(version)) }
             h1 { (table::text(&overview.verdict)) " · " (overview.totals) }
-            p.note { (overview.effort) "." }
+            p.note { (overview.effort) (overview.outage) "." }
             @for doubt in &overview.doubts { p.note { (table::text(doubt)) } }
         }
         main {
-            @if only.is_none() && !has_stories { (answers(&overview, campaign)) }
+            @if let Some(baseline) = baseline { section.scenario.changes { (table::section(&baseline.changes(results.summaries))) } }
+            @if is_suite { (answers(results.summaries, &overview, campaign)) }
             @for (index, summary) in &explained { (scenario::section(*index, summary, &mut budget, only.is_some())) }
             @if further > 0 { p.soft { (further) " more scenarios did not pass. They have only a row in the tables." } }
-            @if only.is_none() && !has_stories { section.scenario { @for detail in &overview.details { (table::section(detail)) } } }
         }
         (footer(results_file))
     };
@@ -69,15 +72,21 @@ pub(crate) fn of_run(
     budget.files.into_iter().chain([ReportFile::new("index.html", text)]).collect()
 }
 
-/// Shows the failures, a row for each system, and the course of a campaign.
-fn answers(overview: &Overview, campaign: Option<(&CampaignResults, &Course)>) -> Markup {
+/// Shows the failures, the course of a campaign, and what the runs have tested.
+fn answers(
+    summaries: &[ScenarioSummary],
+    overview: &Overview,
+    campaign: Option<(&CampaignResults, &Course)>,
+) -> Markup {
     html! {
         section.scenario {
             (table::section(&overview.failures))
-            (table::section(&overview.systems))
             @if let Some((campaign, course)) = campaign.filter(|(_, course)| !course.runs.is_empty()) {
                 (timeline::course_figure("Has it run long enough?", campaign.seconds, &course.series()))
             }
+            (coverage::section(summaries))
+            (table::section(&overview.systems))
+            @for detail in &overview.details { (table::folded_section(detail)) }
         }
     }
 }
@@ -93,7 +102,7 @@ mod tests {
     fn a_planted_bug_that_was_found_is_caught() {
         let sound = test_data::summary("sound", 1, &[test_data::outcome(0, Observed::Held, 0)]);
         let page = |summaries: &[ScenarioSummary]| {
-            of_run(&CommandResults::of(summaries), None, "1.0.0").pop().unwrap().text
+            of_run(&CommandResults::of(summaries), None, None, "1.0.0").pop().unwrap().text
         };
         let text = page(&[planted_bug(&[Observed::Violated]), sound.clone()]);
         assert!(text.contains("<title>passed · 2 scenarios: 1 passed, 1 caught</title>"), "{text}");

@@ -7,6 +7,7 @@
 //!
 //! ```text
 //! index     everything that a command ran     audit    every planted bug
+//!   coverage    the invariants against faults    |
 //!   scenario    all runs of one scenario         |
 //!     distributions the measures of many seeds   |
 //!     run           one run  <-------------------'
@@ -18,6 +19,7 @@
 //! ```
 
 mod audit;
+mod coverage;
 mod cycle;
 mod distributions;
 mod index;
@@ -148,6 +150,7 @@ fn footer(results_file: &str) -> Markup {
         footer.soft {
             p {
                 "Exercised: a situation occurred in which the property could have failed. "
+                "Planted bugs: deliberate mistakes that the check of the property must catch in " code { "interregnum audit" } ". "
                 "Planned: the fault was listed in the scenario file or chosen at random. "
                 "Began: the fault found a target. "
                 "Had effect: the fault changed the run, for example by losing a message or stopping a running process. "

@@ -3,12 +3,16 @@
 //! The picture is drawn for one moment. Each item of the list carries the state of the cluster at its time, from which `player.js`
 //! redraws the picture.
 
+mod layout;
+
 use crate::formatting::{abridged, format_count};
 use crate::story::scene::{MAX_NODES, NodeStates};
 use crate::story::{Moment, MomentKind, Story};
 use interregnum_sim::run::outcome::Outcome;
+use layout::Layout;
 use maud::{Markup, html};
 use serde::Serialize;
+use std::collections::BTreeMap;
 
 /// The most roles that are named at one node.
 const MAX_ROLES: usize = 2;
@@ -68,29 +72,28 @@ impl Scene {
                 words.push(format!("{}\u{a0}{arrow}\u{a0}{}", one.name, other.name));
             }
         }
-        if !words.is_empty() {
+        if let Some(sides) = describe_sides(nodes, cut_links) {
+            scene.cut = format!("The sides of the partition: {sides}");
+        } else if !words.is_empty() {
             scene.cut = format!("Cut links: {}", words.join(", "));
         }
         scene
     }
 }
 
-/// Returns the sine of an angle in degrees, in thousandths. Bhaskara's formula is wrong by at most 2 of them.
-fn sine(degrees: usize) -> isize {
-    let half = (degrees % 180).cast_signed();
-    let value = 4_000 * half * (180 - half) / (40_500 - half * (180 - half));
-    if degrees % 360 < 180 { value } else { -value }
-}
-
-/// Returns the place of a node on a ring, in per cent of the picture's width and height.
-fn place(index: usize, count: usize) -> (isize, isize) {
-    let degrees = 360 * index / count;
-    match count {
-        1 => (50, 50),
-        2 => [(20, 50), (80, 50)][index],
-        3 => [(50, 20), (82, 78), (18, 78)][index],
-        _ => (50 + sine(degrees) * 36 / 1_000, 50 - sine(degrees + 90) * 37 / 1_000),
+/// Lists the sides of a partition, if exactly the links between them are cut, in both directions.
+fn describe_sides(nodes: &[&NodeStates], cut_links: &[(u8, u8)]) -> Option<String> {
+    let is_cut = |from: &NodeStates, to: &NodeStates| cut_links.contains(&(from.node, to.node));
+    let side_of = |node: &NodeStates| nodes.iter().position(|first| !is_cut(first, node));
+    let mut sides = BTreeMap::<_, Vec<_>>::new();
+    for from in nodes {
+        if nodes.iter().any(|to| is_cut(from, to) != (side_of(from) != side_of(to))) {
+            return None;
+        }
+        sides.entry(side_of(from)).or_default().push(from.name.as_str());
     }
+    let sides = Vec::from_iter(sides.values().map(|names| names.join(", ")));
+    (sides.len() > 1).then(|| sides.join(" | "))
 }
 
 /// Returns the moment at which the story opens: the planted bug's, the failure's, or the first fault's.
@@ -126,7 +129,8 @@ pub(super) fn player(story: &Story, outcome: &Outcome) -> Markup {
                         }
                     }
                 }
-                @if story.left_out > 0 { p.soft { "This story leaves out " (format_count(story.left_out, "moment")) "." } }
+                @let omitted = if outcome.violation.is_some() { "other fault" } else { "moment" };
+                @if story.left_out > 0 { p.soft { "This story leaves out " (format_count(story.left_out, omitted)) "." } }
                 @for note in &story.notes { p.soft { (note) } }
             }
         }
@@ -143,24 +147,20 @@ fn words(moment: &Moment) -> Markup {
 }
 
 fn cluster(nodes: &[&NodeStates], scene: &Scene) -> Markup {
-    let count = nodes.len();
-    let height = match count {
-        1 | 2 => 7,
-        3 => 12,
-        4..=6 => 19,
-        _ => 22,
-    };
+    let layout = Layout::of(nodes);
     html! {
-        div.cluster style={ "height:" (height) "rem" } {
+        div.cluster.rows[layout.has_rows] style={ "height:" (layout.height_rem) "rem" } {
+            @for (name, [left, top, width, height]) in &layout.boxes {
+                div.group style={ "left:" (left) "%;top:" (top) "%;width:" (width) "%;height:" (height) "%" } { (name) }
+            }
             svg aria-hidden="true" {
-                @for ((one, other), class) in pairs(count).zip(&scene.links) {
-                    @let (x1, y1) = place(one, count);
-                    @let (x2, y2) = place(other, count);
+                @for ((one, other), class) in pairs(nodes.len()).zip(&scene.links) {
+                    @let (x1, y1) = layout.places[one];
+                    @let (x2, y2) = layout.places[other];
                     line class=(class) x1={ (x1) "%" } y1={ (y1) "%" } x2={ (x2) "%" } y2={ (y2) "%" } {}
                 }
             }
-            @for (index, (history, node)) in nodes.iter().zip(&scene.nodes).enumerate() {
-                @let (x, y) = place(index, count);
+            @for ((history, node), (x, y)) in nodes.iter().zip(&scene.nodes).zip(&layout.places) {
                 div.node data-condition=(node.condition) style={ "left:" (x) "%;top:" (y) "%" } {
                     b { (history.name) } " "
                     span.condition { (node.condition) }

@@ -43,7 +43,7 @@ pub(super) fn page(
             @if !scenario.why.is_empty() { p.why { (scenario.why) } }
         }
         main {
-            (article(shown, Some(scenario), &steps))
+            (article(shown, Some(scenario), &steps, None))
             dl {
                 dt { "File" } dd { code { (scenario.path) } }
                 dt { "System" } dd { (scenario.system) ", " (format_count(u64::from(nodes), "node")) }
@@ -56,11 +56,12 @@ pub(super) fn page(
     html_page(&title, &body)
 }
 
-/// Shows one run: the explanation of its failure, and then the details of the explained run.
+/// Shows one run: its story or the explanation of its failure, then `after_story`, and then the details of the explained run.
 pub(super) fn article(
     shown: ShownRun<'_>,
     scenario: Option<&ScenarioInfo>,
     steps: &StepsLocation,
+    after_story: Option<Markup>,
 ) -> Markup {
     let run = shown.run;
     let outcome = &shown.run.outcome;
@@ -96,6 +97,9 @@ pub(super) fn article(
                 @let heading = if explanation.reduced.is_some() { "To repeat the reduced run".to_owned() } else { shrunk.describe_size() };
                 (command(&heading, &run.shrunk_command(shrunk)))
             }
+            @if explanation.reduced.is_none() { (command("To repeat this run", &run.replay)) }
+            @if let Some(markup) = after_story { (markup) }
+            (folded_parts(run, &explanation, prefix))
             @if let Some(reduced) = &explanation.reduced {
                 (details(&reduced.run, reduced.nodes, names, scenario, steps))
                 details.original {
@@ -104,17 +108,13 @@ pub(super) fn article(
                     (details(run, nodes, names, scenario, &StepsLocation::NotRecorded))
                 }
             } @else {
-                // Without a failure, the time line is the answer and comes first.
-                @let repeat = command("To repeat this run", &run.replay);
-                @if outcome.violation.is_some() { (repeat) }
                 (details(run, nodes, names, scenario, steps))
-                @if outcome.violation.is_none() { (repeat) }
             }
         }
     }
 }
 
-/// Shows what is wrong, the faults and the definition. Shows the steps if their addresses have a prefix.
+/// Shows what is wrong, and the story. Shows the steps if their addresses have a prefix.
 fn failure(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Markup {
     let outcome = &explanation.explained(run).outcome;
     let Some(violation) = &outcome.violation else { return html! {} };
@@ -127,11 +127,24 @@ fn failure(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Ma
         @if let Some(story) = &explanation.story { (player::player(story, outcome)) }
         @if let Some(defect) = explanation.defect.as_ref().filter(|it| !it.is_empty()) { p { "The planted bug: " (defect) "." } }
         @if explanation.is_told_by_story {
-            details { summary { "All faults, and more steps with their whole messages" } (faults_and_steps(explanation, prefix)) }
+            @if let Some(prefix) = prefix { (spacetime::steps(explanation, prefix)) }
         } @else {
-            (faults_and_steps(explanation, prefix))
+            (faults(explanation))
+            @if let Some(prefix) = prefix { (spacetime::steps(explanation, prefix)) }
+            (leads(explanation, prefix))
         }
         @if let Some(legend) = explanation.node_names.legend() { p.soft { (legend) } }
+    }
+}
+
+/// Shows the parts of a failure that its story leaves out, and the definition of the property.
+fn folded_parts(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Markup {
+    let outcome = &explanation.explained(run).outcome;
+    let Some(violation) = &outcome.violation else { return html! {} };
+    html! {
+        @if explanation.is_told_by_story {
+            details { summary { "All faults, and further leads" } (faults(explanation)) (leads(explanation, prefix)) }
+        }
         @if violation.has_definition() {
             details {
                 summary { "The definition of the property" }
@@ -144,13 +157,17 @@ fn failure(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Ma
     }
 }
 
-fn faults_and_steps(explanation: &Explanation, prefix: Option<&str>) -> Markup {
-    let marked = |text| spacetime::with_marked_names(text, &explanation.sentence);
+fn faults(explanation: &Explanation) -> Markup {
     html! {
         @if !explanation.faults.is_empty() {
             ul.faults aria-label="Faults" { @for fault in &explanation.faults { li { (fault) } } }
         }
-        @if let Some(prefix) = prefix { (spacetime::steps(explanation, prefix)) }
+    }
+}
+
+fn leads(explanation: &Explanation, prefix: Option<&str>) -> Markup {
+    let marked = |text| spacetime::with_marked_names(text, &explanation.sentence);
+    html! {
         @if !explanation.waits.is_empty() {
             h5 { "Who waits for what" }
             ul.leads { @for wait in &explanation.waits { li { (wait) } } }

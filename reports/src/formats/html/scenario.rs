@@ -1,7 +1,8 @@
 //! Shows the results of one scenario.
 
 use super::{PageBudget, ShownRun, distributions, run, table};
-use crate::formatting::{format_count, format_number, format_time};
+use crate::formatting::{format_count, format_number};
+use crate::results::summary::Conditions;
 use crate::tables::{self, Section, Text};
 use crate::{KeptRun, ScenarioSummary};
 use interregnum_sim::run::verdict::Verdict;
@@ -10,7 +11,10 @@ use maud::{Markup, html};
 /// The highest number of runs of one scenario that are shown in detail, because further ones rarely add anything.
 const MAX_RUNS_OF_SCENARIO: usize = 6;
 
-/// Shows the results of the scenario with this index: its verdict, its properties and faults, and some of its runs.
+/// A longer value of a setting, such as a list, is folded.
+const MAX_OPEN_VALUE_BYTES: usize = 30;
+
+/// Shows the results of the scenario with this index: its conditions, what has happened, and then its invariants.
 pub(super) fn section(
     index: usize,
     summary: &ScenarioSummary,
@@ -18,39 +22,104 @@ pub(super) fn section(
     is_only: bool,
 ) -> Markup {
     let scenario = &summary.case;
-    let runs = runs_section(index, summary, budget);
     let has_violation = summary.runs_to_explain().any(|run| run.outcome.violation.is_some());
     let measures = html! {
-        (distributions::section(&summary.distributions))
+        @if summary.seeds.count > 1 { (distributions::section(&summary.distributions)) }
         @if let Some(worst) = &summary.worst {
             p { a href={ "#worst" (index) } { "The story of the worst run, seed " (format!("{:#x}", worst.outcome.seed)) } }
         }
     };
+    // The first story takes the invariants, if the page opens with a story.
+    let mut after_story = Some(invariants(summary));
+    let before_runs = if has_violation || summary.runs == 1 { None } else { after_story.take() };
+    let runs = runs_section(index, summary, budget, &mut after_story);
     html! {
         section.scenario id={ "s" (index) } {
             // The title of the page is that of its only scenario.
             @if !is_only || summary.verdict().is_none() { h2 { (table::text(&Text::scenario_verdict(summary))) " · " (scenario.title) } }
-            @if !scenario.why.is_empty() { p.why { (scenario.why) } }
-            @if has_violation { (runs) (measures) } @else { (measures) (runs) }
-            dl {
-                dt { "File" } dd { code { (scenario.path) } }
-                dt { "System" } dd { (scenario.system) ", " (summary.describe_nodes()) }
-                @if let Some(mutant) = &scenario.mutant { dt { "Planted bug" } dd { code { (mutant) } } }
-                dt { "Expected" } dd { (scenario.expectation) }
-                dt { "Ran" }
-                dd {
-                    (summary.describe_seeds()) ", " (format_count(summary.events, "event")) ", "
-                    (format_time(summary.virtual_ns)) " of " (summary.kind_of_time())
+            div.conditions {
+                div {
+                    @if !scenario.why.is_empty() { p.why { (scenario.why) } }
+                    (what_ran(summary))
                 }
-                @if summary.runs > 1 { dt { "Result" } dd { (tables::describe_runs(summary)) } }
-                @if !summary.findings.is_empty() {
-                    dt { "Findings" }
-                    dd { @for id in &summary.findings { a href={ "findings/" (id) "/index.html" } { (id) } " " } }
-                }
+                @if let Some(conditions) = &summary.conditions { (settings_and_assumptions(summary, conditions)) }
             }
-            @for section in &tables::of_scenario(summary) { (table::section(section)) }
+            @if let Some(invariants) = before_runs { (measures) (invariants) (runs) } @else { (runs) (measures) }
+            @if let Some(invariants) = after_story { (invariants) }
+            (table::folded_section(&tables::faults_of(summary)))
             (counts_table(summary))
             (runs_table(summary, budget))
+        }
+    }
+}
+
+fn what_ran(summary: &ScenarioSummary) -> Markup {
+    let scenario = &summary.case;
+    html! {
+        dl {
+            dt { "File" } dd { code { (scenario.path) } }
+            dt { "Ran" } dd { (scenario.system) ", " (summary.describe_nodes()) ", " (summary.describe_seeds()) }
+            @if let Some(mutant) = &scenario.mutant { dt { "Planted bug" } dd { code { (mutant) } } }
+            @if summary.expects_failure() { dt { "Expected" } dd { (scenario.expectation) } }
+            @if summary.runs > 1 { dt { "Result" } dd { (tables::describe_runs(summary)) } }
+            @if !summary.findings.is_empty() {
+                dt { "Findings" }
+                dd { @for id in &summary.findings { a href={ "findings/" (id) "/index.html" } { (id) } " " } }
+            }
+        }
+    }
+}
+
+fn settings_and_assumptions(summary: &ScenarioSummary, conditions: &Conditions) -> Markup {
+    let pair_text = |(path, value): &(String, String)| {
+        format!("{} {value}", path.trim_start_matches("settings."))
+    };
+    let (short, long): (Vec<_>, Vec<_>) = conditions
+        .settings
+        .iter()
+        .cloned()
+        .partition(|(_, value)| value.len() <= MAX_OPEN_VALUE_BYTES);
+    let mut open = Vec::from_iter(short.iter().map(pair_text));
+    open.extend(long.iter().map(|(path, _)| format!("{path} …")));
+    let mut folded = Vec::from_iter(long.iter().map(pair_text));
+    folded.extend(conditions.defaults.iter().map(|pair| pair_text(pair) + " by default"));
+    let open = if open.is_empty() { "the defaults".to_owned() } else { open.join(", ") };
+    let settings = Text::from(open).with_detail(folded.join(", "));
+    let kinds = format_count(conditions.tolerated.len() as u64, "kind");
+    let assumptions = Text::from(format!(
+        "only the {kinds} of faults that it survives; {}",
+        conditions.assumptions.join("; ")
+    ));
+    html! {
+        dl {
+            dt { "Settings" } dd { (table::folded(&settings)) }
+            @if !conditions.assumptions.is_empty() {
+                dt { "Assumptions" }
+                dd {
+                    (table::folded(&assumptions.with_detail(conditions.tolerated.join(", "))))
+                    div.note { (table::text(&tables::within_assumptions(summary, conditions))) }
+                }
+            }
+        }
+    }
+}
+
+/// Shows the properties of the system. Those of its lower layers are folded, unless one of them has failed.
+fn invariants(summary: &ScenarioSummary) -> Markup {
+    let lower = Vec::from_iter(
+        summary.properties.iter().filter(|sum| summary.lower_properties.contains(&sum.total.id)),
+    );
+    html! {
+        @if let Some(measures) = summary.measures_of_only_run() { p { (measures) } }
+        div.invariants {
+            @for section in &tables::proven_properties(summary, false) { (table::section(section)) }
+            @if !lower.is_empty() {
+                details open[lower.iter().any(|sum| sum.violated_runs > 0)] {
+                    summary { "The properties of the lower layers: " (lower.len()) }
+                    @for section in &tables::proven_properties(summary, true) { (table::section(section)) }
+                }
+            }
+            @for note in &tables::untested(summary, false) { p.note { (table::text(note)) } }
         }
     }
 }
@@ -73,7 +142,13 @@ fn counts_table(summary: &ScenarioSummary) -> Markup {
 /// [`ScenarioSummary::runs_to_explain`] returns runs that did not pass, and after them a run with the failure that the
 /// scenario expects. So the first `shown_count` articles belong below the first heading, and the rest below the second.
 /// The page has room for only a few runs. If further ones were recorded, they get pages of their own, and a link.
-fn runs_section(index: usize, summary: &ScenarioSummary, budget: &mut PageBudget<'_>) -> Markup {
+/// The first run takes `after_story`.
+fn runs_section(
+    index: usize,
+    summary: &ScenarioSummary,
+    budget: &mut PageBudget<'_>,
+    after_story: &mut Option<Markup>,
+) -> Markup {
     let explained: Vec<_> =
         summary.runs_to_explain().take(budget.runs.min(MAX_RUNS_OF_SCENARIO)).collect();
     let did_not_pass = |run: &&KeptRun| run.judgement.verdict != Verdict::Passed;
@@ -90,7 +165,7 @@ fn runs_section(index: usize, summary: &ScenarioSummary, budget: &mut PageBudget
         let name = super::run_file_name(index, run);
         let run = ShownRun::in_summary(run, summary);
         let steps = budget.place_steps(&name, scenario, run);
-        run::article(run, Some(scenario), &steps)
+        run::article(run, Some(scenario), &steps, after_story.take())
     };
     let articles: Vec<_> = explained.iter().map(|run| to_article(run)).collect();
     let example = example.map(&mut to_article);

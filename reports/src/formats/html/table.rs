@@ -19,7 +19,7 @@ pub(super) fn section(section: &Section) -> Markup {
                     th.n[is_right(column)] { (name.trim_start_matches('>')) }
                 } } }
                 tbody { @for row in section.rows.iter().take(MAX_ROWS) { tr { @for (column, cell) in row.iter().enumerate() {
-                    @if is_right(column) { td.n data-value=[cell.value] { (text(cell)) } } @else { td { (text(cell)) } }
+                    @if is_right(column) { td.n data-value=[cell.value] { (folded(cell)) } } @else { td { (text(cell)) } }
                 } } } }
             } }
         }
@@ -39,7 +39,31 @@ pub(crate) fn plain(columns: &[impl AsRef<str>], rows: &[Vec<String>]) -> Markup
     } } }
 }
 
+/// Shows a section behind its title.
+pub(super) fn folded_section(whole: &Section) -> Markup {
+    html! {
+        @if !whole.is_empty() {
+            details { summary { (whole.title) } (section(&Section { title: "", ..whole.clone() })) }
+        }
+    }
+}
+
 pub(super) fn text(text: &Text) -> Markup {
+    if text.detail.chars().count() > MAX_OPEN_DETAIL_CHARS {
+        return folded(text);
+    }
+    html! { (head(text)) @if !text.detail.is_empty() { span.formula { (text.detail) } } }
+}
+
+/// Like [`text`], but even a short detail is folded.
+pub(super) fn folded(text: &Text) -> Markup {
+    html! {
+        @if text.detail.is_empty() { (head(text)) }
+        @else { details.definition { summary { (head(text)) } span.formula { (text.detail) } } }
+    }
+}
+
+fn head(text: &Text) -> Markup {
     let linked = html! { @if let Some(link) = &text.link { a href=(link) { (text.text) } } @else { (text.text) } };
     let class = |tone| match tone {
         Tone::Good => "badge passed",
@@ -47,15 +71,7 @@ pub(super) fn text(text: &Text) -> Markup {
         Tone::Doubtful => "badge inconclusive",
         Tone::Untested => "badge unexercised",
     };
-    let head = html! {
-        @if let Some(tone) = text.tone { span class=(class(tone)) { (tone.sign()) " " (linked) } } @else { (linked) }
-    };
     html! {
-        @if text.detail.chars().count() > MAX_OPEN_DETAIL_CHARS {
-            details.definition { summary { (head) } span.formula { (text.detail) } }
-        } @else {
-            (head)
-            @if !text.detail.is_empty() { span.formula { (text.detail) } }
-        }
+        @if let Some(tone) = text.tone { span class=(class(tone)) { (tone.sign()) " " (linked) } } @else { (linked) }
     }
 }

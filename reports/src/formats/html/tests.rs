@@ -127,7 +127,7 @@ fn page_of(runs: u64, highlights: u64) -> String {
         error: Some(HOSTILE),
         doubts: &[],
     };
-    of_run(&results, None, HOSTILE).pop().unwrap().text
+    of_run(&results, None, None, HOSTILE).pop().unwrap().text
 }
 
 #[test]
@@ -228,7 +228,7 @@ fn page_on(observed: &[Observed], scenarios: usize) -> String {
     let mut summary = test_data::planted_bug(observed);
     summary.case.mutant = None;
     let summaries = vec![summary; scenarios];
-    of_run(&CommandResults::of(&summaries), None, "1.0.0").pop().unwrap().text
+    of_run(&CommandResults::of(&summaries), None, None, "1.0.0").pop().unwrap().text
 }
 
 /// The runs appear in the order of the page, each below its heading.
@@ -272,8 +272,9 @@ fn one_node_is_not_called_nodes() {
     }
     // The last run does not fit on the main page, so it gets a page of its own.
     let summaries = vec![summary; MAX_RECORDED_RUNS + 1];
-    let files =
-        of_run(&CommandResults::of(&summaries), None, "1.0.0").into_iter().chain(of_audit(&audit));
+    let files = of_run(&CommandResults::of(&summaries), None, None, "1.0.0")
+        .into_iter()
+        .chain(of_audit(&audit));
     for ReportFile { path, text } in files.filter(|file| file.path.ends_with(".html")) {
         assert!(!text.contains("1 nodes"), "{path}");
         if path.starts_with("runs/") {
@@ -297,8 +298,8 @@ fn the_smallest_scenario_comes_first() {
         shows: format!("Z5{}", interregnum_sim::run::stored_text::STOPPED_AT_BUDGET),
         planned: 30,
     });
-    let page =
-        run::article(ShownRun::new(&run, None), None, &StepsLocation::NotRecorded).into_string();
+    let page = run::article(ShownRun::new(&run, None), None, &StepsLocation::NotRecorded, None)
+        .into_string();
     let text = crate::terminal::failure(crate::terminal::TerminalStyle::PLAIN, &run);
     for text in [&page.replace("&quot;", "\""), &text] {
         let command = r#"interregnum run "it's/small.json""#;
@@ -315,7 +316,7 @@ fn the_smallest_scenario_comes_first() {
 /// Returns the texts that name the verdict on all scenarios: the title and heading of the page, and the first line
 /// of the summary.
 fn verdict_texts(results: &CommandResults<'_>) -> [String; 3] {
-    let page = of_run(results, None, "1.0.0").pop().unwrap().text;
+    let page = of_run(results, None, None, "1.0.0").pop().unwrap().text;
     let content_of = |tag: &str| {
         let (_, rest) = page.split_once(&format!("<{tag}>")).unwrap();
         rest.split_once(&format!("</{tag}>")).unwrap().0.to_owned()

@@ -2,21 +2,26 @@
 
 use super::TerminalStyle;
 use super::story::GLUE;
+use crate::ScenarioSummary;
 use crate::formatting::format_number;
-use crate::results::distribution::{Distribution, Distributions, PERCENTILES};
+use crate::results::distribution::Distribution;
 
 /// The rows that all histograms share, and the fewest and most of one.
 const ALL_BARS: usize = 14;
 const BARS: (usize, usize) = (3, 8);
 const MAX_BAR_COLUMNS: u128 = 40;
 
-/// Prints the percentiles and a histogram of each measure, each followed by an empty row.
-pub(super) fn distributions(style: TerminalStyle, all: &Distributions) -> String {
+/// Prints the percentiles and a histogram of each measure, each followed by an empty row. The measures of a single seed share a row.
+pub(super) fn distributions(style: TerminalStyle, summary: &ScenarioSummary) -> String {
+    if let Some(sentence) = summary.measures_of_only_run() {
+        return style.wrapped("  ", 4, &style.printable(&sentence));
+    }
+    let all = &summary.distributions;
     let max_bars = (ALL_BARS / all.shown().count().max(1)).clamp(BARS.0, BARS.1);
     let mut text = String::new();
     for distribution in all.shown() {
         let mut line = style.bold(style.printable(&distribution.title));
-        for (name, value) in PERCENTILES.iter().zip(distribution.percentiles()) {
+        for (name, value) in distribution.figures() {
             line += &format!("   {} {value}", style.dim(name));
         }
         line += &format!(" (seed{GLUE}{:#x})", distribution.worst_seed);
@@ -30,12 +35,8 @@ pub(super) fn distributions(style: TerminalStyle, all: &Distributions) -> String
 fn histogram(distribution: &Distribution, max_bars: u64) -> String {
     let (width, bars) = distribution.histogram(max_bars);
     let highest = bars.iter().map(|(_, count)| *count).max().unwrap_or(0).max(1);
-    let mut labels = Vec::new();
-    for (from, _) in &bars {
-        let to = distribution.format(from.saturating_add(width));
-        let from = distribution.format(*from);
-        labels.push(if width == 1 { from } else { format!("{from} to {to}") });
-    }
+    let labels =
+        Vec::from_iter(bars.iter().map(|(from, _)| distribution.format_range(*from, width)));
     let label_width = labels.iter().map(|label| label.chars().count()).max().unwrap_or(0);
     let mut text = String::new();
     for (label, (_, count)) in labels.iter().zip(bars) {

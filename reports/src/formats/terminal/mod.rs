@@ -6,7 +6,7 @@ mod audit;
 mod distributions;
 pub(crate) mod failure;
 #[cfg(feature = "command")]
-mod overview;
+pub(crate) mod overview;
 #[cfg(feature = "command")]
 pub(crate) mod run;
 mod story;

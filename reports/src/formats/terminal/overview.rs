@@ -6,6 +6,7 @@ use crate::ScenarioSummary;
 use crate::formatting::format_count;
 use crate::fuzz::{CampaignResults, Course, FoundBug, Smallest};
 use crate::json::CommandResults;
+use crate::tables::baseline::Baseline;
 use crate::tables::overview::Overview;
 use crate::tables::{Section, Text, Tone};
 use interregnum_sim::run::verdict::Verdict;
@@ -51,6 +52,16 @@ pub fn overview_parts(
     [tables(style, &overview, verbosity), verdict_line(style, &overview)]
 }
 
+/// Prints the changes since a baseline.
+#[must_use]
+pub fn changes_since(
+    style: TerminalStyle,
+    baseline: &Baseline,
+    summaries: &[ScenarioSummary],
+) -> String {
+    section(style, &baseline.changes(summaries))
+}
+
 /// Prints a summary of a campaign, and each finding with the command line that repeats it. `out` is the campaign's
 /// folder.
 #[must_use]
@@ -93,9 +104,9 @@ fn describe_unrun_scenarios(campaign: &CampaignResults) -> Option<Text> {
 }
 
 fn tables(style: TerminalStyle, overview: &Overview, verbosity: Verbosity) -> String {
-    let details = overview
-        .details
-        .iter()
+    let details = [&overview.properties]
+        .into_iter()
+        .chain(&overview.details)
         .filter(|detail| verbosity == Verbosity::Verbose && !detail.is_empty());
     let details =
         details.map(|detail| format!("  {}\n{}", style.bold(detail.title), section(style, detail)));
@@ -106,9 +117,10 @@ fn tables(style: TerminalStyle, overview: &Overview, verbosity: Verbosity) -> St
 
 fn verdict_line(style: TerminalStyle, overview: &Overview) -> String {
     format!(
-        "{}  {}  {}\n",
+        "{}  {}{}  {}\n",
         style.bold(style.signed(&overview.verdict)),
         overview.totals,
+        overview.outage,
         style.dim(&overview.effort)
     )
 }

@@ -40,7 +40,7 @@ pub fn summary(style: TerminalStyle, summary: &ScenarioSummary) -> String {
     if !story.is_empty() {
         text += &(story + "\n");
     }
-    text += &distributions(style, &summary.distributions);
+    text += &distributions(style, summary);
     if summary.runs > 0 {
         text.extend(tables::of_scenario(summary).iter().map(|table| section(style, table)));
         if let Some(KeptRun { outcome, .. }) = summary.only_run() {
@@ -82,7 +82,7 @@ fn brief_within(style: TerminalStyle, summary: &ScenarioSummary, max_rows: usize
     let has_violation = summary.runs_to_explain().any(|run| run.outcome.violation.is_some());
     let mut end = String::new();
     if !has_violation {
-        end += &distributions(style, &summary.distributions);
+        end += &distributions(style, summary);
         for note in tables::untested(summary, true) {
             end += &style.wrapped("  ", 4, &style.signed(&note));
         }

@@ -5,9 +5,11 @@ use crate::KeptRun;
 use crate::explanation::NodeNames;
 use crate::results::distribution::Distributions;
 use crate::story::Story;
+use interregnum_sim::campaign::compare::Measurements;
 use interregnum_sim::internal::Chronicle;
 use interregnum_sim::registry::AnySystem;
 use interregnum_sim::run::outcome::Outcome;
+use interregnum_sim::system::{Measure, MeasureUnit};
 
 #[doc(hidden)]
 impl ScenarioSummary {
@@ -20,19 +22,43 @@ impl ScenarioSummary {
         Self { node_names, lower_properties: lower.collect(), ..self }
     }
 
-    /// Adds the measures of a run, if there are several seeds. The runs in which an expected failure is missing are no fair sample.
+    /// Adds the measures of a run. The runs in which an expected failure is missing are no fair sample.
     #[doc(hidden)]
     pub fn add_measures(&mut self, system: &dyn AnySystem, outcome: &Outcome) {
-        if self.seeds.count > 1 && !self.expects_failure() {
-            self.distributions.add(outcome.seed, &Distributions::measures_of(system, outcome));
+        if self.expects_failure() || outcome.is_failed() {
+            return;
         }
+        let measured = Measurements::of(outcome);
+        if self.seeds.count == 1 {
+            // The story tells the others.
+            return self.distributions.add(outcome.seed, &system.measures(measured.run_totals()));
+        }
+        let mut measures = Distributions::measures_of(system, outcome);
+        // A system's own share, such as the goodput of a job, says more than the waits of its clients.
+        if measured.counts.contains_key("calls")
+            && measures.iter().all(|measure| measure.unit != MeasureUnit::Ppm)
+            && let Some(ppm) = measured.availability_ppm()
+        {
+            measures.push(Measure::new("Time with service", MeasureUnit::Ppm, ppm));
+        }
+        self.distributions.add(outcome.seed, &measures);
     }
 
-    /// Returns the seed with the worst value of the first measure.
+    /// Returns the seed with the worst value of the first measure, if there are several seeds.
     #[must_use]
     #[doc(hidden)]
     pub fn worst_seed(&self) -> Option<u64> {
-        self.distributions.shown().next().map(|distribution| distribution.worst_seed)
+        let first = self.distributions.shown().next()?;
+        (self.seeds.count > 1).then_some(first.worst_seed)
+    }
+
+    /// Returns a sentence with the measures of the only seed.
+    pub(crate) fn measures_of_only_run(&self) -> Option<String> {
+        let mut measures = Vec::new();
+        for measure in self.distributions.shown() {
+            measures.push(format!("{}: {}.", measure.title, measure.format(measure.worst)));
+        }
+        (self.seeds.count == 1 && !measures.is_empty()).then(|| measures.join(" "))
     }
 
     /// Keeps the run of [`Self::worst_seed`], and tells its story.

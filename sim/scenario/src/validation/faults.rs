@@ -2,11 +2,12 @@
 
 use super::ScenarioChecker;
 use super::fault_fields::FaultFields;
+use crate::each::{EACH, for_one_node, target_of_each};
 use crate::fault::describe_several_kinds;
 use crate::located_mistake::suggest_name;
 use crate::target::{CLIENT, split_role_and_part};
 use crate::{Duration, Fault, NamedKind, SeamTarget, Target};
-use interregnum_core::Span;
+use interregnum_core::{NodeId, Span};
 use serde::Deserialize as _;
 
 fn aims_at_seam(fault: &Fault) -> bool {
@@ -17,6 +18,19 @@ fn aims_at_seam(fault: &Fault) -> bool {
 impl ScenarioChecker<'_> {
     /// Checks one fault. `path` is its JSON path.
     pub fn check_fault(&mut self, path: &str, fault: &Fault) {
+        let Some(inner) = target_of_each(fault, self.roles()) else {
+            return self.check_ordinary_fault(path, fault);
+        };
+        let field = if fault.partition.is_some() { "isolate" } else { "target" };
+        let inner_path = format!("{path}.{}.{field}.{EACH}", fault.field_in_file());
+        match inner {
+            Ok(target) => self.check_target(&inner_path, &target),
+            Err(message) => self.add(&inner_path, message, None),
+        }
+        self.check_ordinary_fault(path, &for_one_node(fault, NodeId(0)));
+    }
+
+    fn check_ordinary_fault(&mut self, path: &str, fault: &Fault) {
         self.check_kind(path, fault);
         self.check_times(path, fault);
         for kind in fault.given_kinds() {
@@ -250,7 +264,11 @@ impl ScenarioChecker<'_> {
         if let Some(part) = part {
             self.check_part(path, part);
         }
-        if !roles.contains(&role) {
+        if role == EACH && !roles.contains(&role) {
+            let help =
+                "it must be the whole `target` of a fault, or the whole `isolate` of a partition";
+            self.add_with_help(path, "`each` is not possible here", help);
+        } else if !roles.contains(&role) {
             let other_words: &[&str] =
                 if is_whole_target { &["all", "majority", "minority"] } else { &[] };
             let message = self.describe_unknown("target", role);

@@ -9,7 +9,8 @@ use super::{
     ChaosKind, Delay, Duration, Fault, MAX_FAULTS, Members, Mistake, Repetition, Scenario, Target,
     path_step,
 };
-use interregnum_core::Span;
+use crate::each::{nodes_of_each, target_of_each};
+use interregnum_core::{NodeSet, Span};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -188,8 +189,16 @@ impl ScenarioChecker<'_> {
         // A random number of faults must still fit into a file.
         const MAX_REPEATS: u64 = MAX_FAULTS as u64 / 2;
         let scenario = self.scenario;
+        let repetitions = scenario.repetitions();
+        for (index, fault) in scenario.faults.iter().enumerate() {
+            if target_of_each(fault, self.roles()).is_some() && !repetitions.contains_key(&index) {
+                let message = "the target `each` needs the time between two faults of one node";
+                let help = "add a field such as `\"every\": { \"mean\": \"1h\" }`; to hit all nodes at once, give \"all\"";
+                self.add_with_help(&format!("faults[{index}]"), message, help);
+            }
+        }
         let mut count = 0_u64;
-        for (index, every) in scenario.repetitions() {
+        for (index, every) in repetitions {
             let path = format!("faults[{index}].every");
             let Some(Duration(end)) = scenario.duration else {
                 let help = "add `duration` to the scenario";
@@ -205,8 +214,13 @@ impl ScenarioChecker<'_> {
                 let message = "the fault would begin again before it has ended";
                 return self.add_with_help(&path, message, "make `every` longer than `for`");
             }
-            count =
-                count.saturating_add((end - fault.at.0).as_nanos() / interval.as_nanos().max(1));
+            let series_count = match target_of_each(fault, self.roles()) {
+                Some(Ok(target)) => nodes_of_each(&target, &scenario.cluster, &|_| None)
+                    .map_or(scenario.cluster.nodes.into(), NodeSet::len),
+                _ => 1,
+            };
+            let time = (end - fault.at.0).times(series_count.into());
+            count = count.saturating_add(time.as_nanos() / interval.as_nanos().max(1));
             if count > MAX_REPEATS {
                 let message =
                     format!("faults repeat {count} times, expected at most {MAX_REPEATS}");

@@ -35,8 +35,7 @@ impl FaultReport<'_> {
     /// included, because they leave enough nodes that can serve.
     pub(in crate::run) fn listed_damage(&self) -> Vec<ChaosKind> {
         let faults = self.fault_states.iter().zip(&self.plan.faults);
-        let listed =
-            faults.filter(|(state, planned)| state.has_begun() && planned.file_index.is_some());
+        let listed = faults.filter(|(state, planned)| state.has_begun() && planned.is_listed);
         let kinds = listed.filter_map(|(_, planned)| planned.fault.chaos_kind());
         BTreeSet::from_iter(kinds.filter(|kind| kind.damages_data())).into_iter().collect()
     }

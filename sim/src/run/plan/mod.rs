@@ -10,7 +10,7 @@
 //! | `kind_options` | how often the faults of one kind occur, how long they last, and how strong they are |
 //! | `episodes` | a few faults that belong together, and changes of members with the faults that aim at them |
 //! | `commands` | the times of the commands that users bring for real programs |
-//! | `repetitions` | the later occurrences of listed faults that repeat |
+//! | `repetitions` | the occurrences of listed faults that repeat |
 //! | `hung_disks` | disks that fail just before the calm phase |
 //! | `stopped_nodes`, `damage_budget` | limit faults and damage to those that the system claims to survive |
 //! | `spared_clients` | keeps the faults of most seeds from stopping client programs |
@@ -42,6 +42,7 @@ mod stopped_nodes;
 
 pub(crate) use action::FaultAction;
 pub(crate) use cluster_info::unusable_kinds;
+pub(crate) use repetitions::nodes_that_fail_alone;
 
 use crate::check::{Property, PropertyKind};
 use crate::cluster::clock::{Clock, ClockChange, EPOCH, TrueTime};
@@ -150,7 +151,7 @@ impl Plan {
         });
         let mut generated = generated.unwrap_or_default();
         let random_changes = std::mem::take(&mut generated.changes);
-        let mut plan = Self::new(scenario, counts.0, budget, generated, seed);
+        let mut plan = Self::new(system, counts.0, budget, generated, seed);
         plan.add_changes(scenario, [members.changes, random_changes].concat());
         plan.mark_own_messages(system.service_faults());
         if let Some(start) = system.wall_clock_start() {
@@ -197,7 +198,7 @@ impl Plan {
 
     /// Joins the listed faults and the random ones, and chooses the clocks.
     fn new(
-        scenario: &Scenario,
+        system: &dyn ConfiguredSystem,
         node_count: u8,
         damage_budget: DamageBudget,
         generated: RandomFaults,
@@ -210,9 +211,18 @@ impl Plan {
             stable_period_length,
             changes: _,
         } = generated;
-        let listed = scenario.faults.iter().cloned().enumerate();
-        let mut faults: Vec<_> =
-            listed.map(|(index, fault)| PlannedFault::from_file(index, fault)).collect();
+        let scenario = system.scenario();
+        let mut occurrences = repetitions::occurrences(system, seed);
+        let mut faults = Vec::new();
+        for (index, listed) in scenario.faults.iter().enumerate() {
+            faults.push(match occurrences.first.remove(&index) {
+                // The seed has chosen its time and its node, so it need not have an effect.
+                Some(first) => {
+                    PlannedFault { file_index: None, ..PlannedFault::from_file(index, first) }
+                }
+                None => PlannedFault::from_file(index, listed.clone()),
+            });
+        }
         let limits = scenario.chaos.as_ref().map(|chaos| chaos.limits);
         // Ids continue after those of the listed faults and changes.
         for (mut fault, id) in random_faults.into_iter().zip(to_u32(scenario.fault_count())..) {
@@ -223,8 +233,7 @@ impl Plan {
             faults.push(PlannedFault::new(*fault, id));
         }
         let next_id = to_u32(faults.len() - scenario.faults.len() + scenario.fault_count());
-        for (fault, id) in repetitions::later_occurrences(scenario, seed).into_iter().zip(next_id..)
-        {
+        for (fault, id) in occurrences.later.into_iter().zip(next_id..) {
             faults.push(PlannedFault { is_listed: true, ..PlannedFault::new(*fault, id) });
         }
         untolerated_kinds.extend(&scenario.beyond);

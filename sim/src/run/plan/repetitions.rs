@@ -2,34 +2,101 @@
 
 use super::{FaultList, time_until_calm, to_u32};
 use crate::cluster::rng::{DelayDistribution, RandomSource, SeededRng};
-use crate::scenario::{Delay, Duration, Fault, Repetition, Scenario};
-use interregnum_core::Span;
+use crate::run::configured_system::ConfiguredSystem;
+use crate::scenario::internal::{for_one_node, nodes_of_each, target_of_each};
+use crate::scenario::{Delay, Duration, Fault, Repetition};
+use interregnum_core::{NodeId, NodeSet, Span};
+use std::collections::BTreeMap;
 
-/// Returns all occurrences but the first, which is the listed fault itself.
-pub(super) fn later_occurrences(scenario: &Scenario, seed: u64) -> FaultList {
-    let mut occurrences = Vec::new();
+/// The occurrences of all repeated faults.
+#[derive(Default)]
+pub(super) struct Occurrences {
+    /// The earliest occurrence of each fault with the target `each`, by the index of that fault. If the run has none, it is due
+    /// at the calm phase, and so never begins.
+    pub(super) first: BTreeMap<usize, Fault>,
+    /// All others, apart from the listed faults themselves.
+    pub(super) later: FaultList,
+}
+
+/// Returns the nodes that fail on their own. It is `None` if the target is not `each`, or is no fixed set of nodes.
+pub(crate) fn nodes_that_fail_alone(
+    system: &dyn ConfiguredSystem,
+    fault: &Fault,
+) -> Option<NodeSet> {
+    let target = target_of_each(fault, system.target_words())?.ok()?;
+    let kinds = system.node_kinds();
+    let of_kind = |name: &str| Some(kinds.iter().find(|kind| kind.name == name)?.nodes);
+    nodes_of_each(&target, &system.scenario().cluster, &of_kind)
+}
+
+pub(super) fn occurrences(system: &dyn ConfiguredSystem, seed: u64) -> Occurrences {
+    let scenario = system.scenario();
+    let mut occurrences = Occurrences::default();
     for (index, every) in scenario.repetitions() {
-        let end = time_until_calm(scenario);
         let fault = &scenario.faults[index];
+        let end = time_until_calm(scenario);
         // Ids of faults are small, so this stream is not that of a fault's effects.
-        let mut rng = SeededRng::new(seed, RandomSource::repetitions_of(to_u32(index)));
-        let mut at = fault.at.0;
-        loop {
-            let gap = match every {
-                Repetition::Fixed(interval) => interval.0,
-                Repetition::Mean(mean) => {
-                    let uptime = Delay { min: Duration(Span::ZERO), mean, max: None };
-                    fault.lasts.unwrap_or_default().0
-                        + DelayDistribution::new(&uptime).sample(rng.word())
-                }
-                _ => break,
-            };
-            at = at + gap.max(Span::nanos(1));
-            if at >= end {
-                break;
-            }
-            occurrences.push(Box::new(Fault { at: Duration(at), dice: None, ..fault.clone() }));
+        let rng = SeededRng::new(seed, RandomSource::repetitions_of(to_u32(index)));
+        let mut series = Series { every, end, rng };
+        let Some(nodes) = nodes_that_fail_alone(system, fault) else {
+            let second = fault.at.0 + series.interval_after(fault);
+            occurrences.later.extend(series.beginning_at(second, fault));
+            continue;
+        };
+        let mut all = Vec::new();
+        for node in nodes.iter() {
+            let first = fault.at.0 + series.time_until_first();
+            all.extend(series.beginning_at(first, &for_one_node(fault, node)));
         }
+        all.sort_by_key(|fault| fault.at);
+        let mut all = all.into_iter();
+        let first = match all.next() {
+            Some(first) => *first,
+            None => Fault { at: Duration(end), ..for_one_node(fault, NodeId(0)) },
+        };
+        occurrences.first.insert(index, Fault { dice: fault.dice, ..first });
+        occurrences.later.extend(all);
     }
     occurrences
+}
+
+/// Chooses the times at which one listed fault occurs.
+struct Series {
+    every: Repetition,
+    end: Span,
+    rng: SeededRng,
+}
+
+impl Series {
+    fn uptime(&mut self, mean: Duration) -> Span {
+        let uptime = Delay { min: Duration(Span::ZERO), mean, max: None };
+        DelayDistribution::new(&uptime).sample(self.rng.word())
+    }
+
+    fn time_until_first(&mut self) -> Span {
+        match self.every {
+            Repetition::Fixed(interval) => self.rng.between(Span::ZERO, interval.0),
+            Repetition::Mean(mean) => self.uptime(mean),
+            _ => self.end,
+        }
+    }
+
+    /// Returns the time from one beginning to the next.
+    fn interval_after(&mut self, fault: &Fault) -> Span {
+        let interval = match self.every {
+            Repetition::Fixed(interval) => interval.0,
+            Repetition::Mean(mean) => fault.lasts.unwrap_or_default().0 + self.uptime(mean),
+            _ => self.end,
+        };
+        interval.max(Span::nanos(1))
+    }
+
+    fn beginning_at(&mut self, mut at: Span, fault: &Fault) -> FaultList {
+        let mut faults = Vec::new();
+        while at < self.end {
+            faults.push(Box::new(Fault { at: Duration(at), dice: None, ..fault.clone() }));
+            at = at + self.interval_after(fault);
+        }
+        faults
+    }
 }

@@ -141,11 +141,42 @@ fn the_first_screen_explains_a_random_failure() {
     }
 }
 
+const SCREEN: View = View { scheme: Scheme::Light, scripts: true, width: 1200, height: 800 };
+
+#[test]
+#[ignore = "needs Chromium"]
+fn the_first_invariant_of_a_run_is_within_two_screens() {
+    let chromium = Chromium::start();
+    let failure = format!("{ROOT}/docs/examples/random-failure.json");
+    let runs = [("recovery/worker-falls.json", Exit::Passed), ("recovery/rack-loss.json", Exit::Passed), (&failure, Exit::Failed)];
+    for (scenario, exit) in runs {
+        let (_folder, file) = report_of(&["run", scenario], exit);
+        let page = chromium.open(&file, "", SCREEN);
+        let bottom = page.text("Math.ceil(document.querySelector('.invariants td').getBoundingClientRect().bottom)");
+        assert!(bottom.parse::<u32>().unwrap() <= 1_600, "{scenario}: {bottom}");
+        let shows_arrows = "[...document.querySelectorAll('.arrow')].some(it => it.checkVisibility())";
+        assert_eq!(page.text(shows_arrows), (exit == Exit::Failed).to_string());
+    }
+}
+
+#[test]
+#[ignore = "needs Chromium"]
+fn the_page_of_a_suite_has_at_most_eight_screens() {
+    let chromium = Chromium::start();
+    // Only the nightly checks name the report of all scenarios, because it takes a minute.
+    let (_folder, small) = report_of(&["run", &format!("{ROOT}/scenarios/register")], Exit::Passed);
+    let whole = std::env::var_os("INTERREGNUM_REPORT").map(|it| fs::canonicalize(it).unwrap());
+    let page = chromium.open(&whole.unwrap_or(small), "", SCREEN);
+    let height = page.text("document.documentElement.scrollHeight");
+    assert!(height.parse::<u32>().unwrap() <= 8 * 800, "{height}");
+    assert!(is_on_screen(&page, ".coverage .tested"));
+}
+
 #[test]
 #[ignore = "needs Chromium"]
 fn rows_can_be_filtered_and_sorted() {
     let chromium = Chromium::start();
-    let (_folder, file) = report_of(&["run", &format!("{ROOT}/scenarios/register")], Exit::Passed);
+    let (_folder, file) = report_of(&["run", "recovery/worker-falls.json"], Exit::Passed);
     let page = chromium.open(&file, "", View::default());
     let table = "label.filter + .scroll table";
     let column = |number: usize| {
@@ -162,11 +193,11 @@ fn rows_can_be_filtered_and_sorted() {
     page.click(&format!("{table} th:nth-child(4) button"));
     assert!(exercised().iter().rev().is_sorted());
     page.text(
-        "(input => { input.value = 'LINEARIZ held'; input.dispatchEvent(new Event('input')); })\
+        "(input => { input.value = 'FS11 Held'; input.dispatchEvent(new Event('input')); })\
          (document.querySelector('label.filter input'))",
     );
-    let left = column(1);
-    assert!(left.len() < 3 && left.iter().all(|it| it.contains("lineariz")), "{left:?}");
+    let left = column(0);
+    assert!(left.len() < 4 && left.contains(&"FS11".to_owned()), "{left:?}");
     let page = chromium.open(&file, "", View { scripts: false, ..View::default() });
     assert_eq!(page.text("document.querySelectorAll('input, th button, tr[hidden]').length"), "0");
 }
@@ -234,7 +265,7 @@ fn hostile_words_stay_words() {
     }
     let page = chromium.open(&out.join("index.html"), "", View::default());
     for (place, words) in
-        [("h1", HOSTILE), (".why", HOSTILE), (".scenario > dl code", HOSTILE_NAME)]
+        [("h1", HOSTILE), (".why", HOSTILE), (".conditions dl code", HOSTILE_NAME)]
     {
         let text = page.text(&format!("document.querySelector('{place}').textContent"));
         assert!(text.contains(words), "{place}: {text}");

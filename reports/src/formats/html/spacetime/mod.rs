@@ -36,7 +36,7 @@ pub(super) fn steps(explanation: &Explanation, prefix: &str) -> Markup {
                 (marked(what))
                 @if step.has_bug { " " span.fact { "← the planted bug acts" } }
                 @if let Some(note) = evidence { " " span.fact { "✘ " (note) } }
-                @if !change.is_empty() { div.soft { "state: " (marked(change)) } }
+                @if !change.is_empty() { " " span.soft { "state: " (marked(change)) } }
                 @if !step.whole_values.is_empty() {
                     details.soft {
                         summary { "the whole data" }

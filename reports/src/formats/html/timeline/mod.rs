@@ -57,13 +57,16 @@ pub(super) fn figures(run: &KeptRun, nodes: u8, names: &NodeNames) -> Markup {
             (time_line("The whole run", (0, end)))
             @if let Some(window) = zoom { (time_line("Around the failure", window)) }
         }
-        (curves::figures(&periods, outcome, end))
         @for lanes in outcome.lanes.chunk_by(|one, next| one.verb == next.verb) {
             (holders::figure(lanes, outcome.virtual_ns, names))
         }
-        @for table in &outcome.tables { (system_table(table)) }
-        (outages::outages_table(&outcome.latency))
-        (waits::waits_summary(outcome))
+        details {
+            summary { "The curves and tables of this run" }
+            (curves::figures(&periods, outcome, end))
+            @for table in &outcome.tables { (system_table(table)) }
+            (outages::outages_table(&outcome.latency))
+            (waits::waits_summary(outcome))
+        }
     }
 }
 

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 pub(super) const BAND_HEIGHT: u32 = 140;
 pub(super) const NOT_KEPT: Paint<'_> = Paint::new("not kept", DOWN).framed();
 const ANY_FAULT: Paint<'_> = Paint::new("fault", FAULT);
-const STOPPED: Paint<'_> = Paint { eighths: (1, 7), ..Paint::new("stopped", DOWN) };
+const STOPPED: Paint<'_> = Paint { eighths: (1, 7), ..Paint::new("a process is stopped", DOWN) };
 /// Up to this many faults have labels, if they fit into `MAX_LABEL_ROWS` rows.
 const MAX_LABELS: usize = 12;
 const MAX_LABEL_ROWS: usize = 6;

@@ -29,6 +29,9 @@ use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeSet;
 
+/// The count of the leaders that lost their role by a pause, a delay or a cut, and not by a crash.
+pub(crate) const HEALTHY_FAILOVERS: &str = "healthy_leaders_lost";
+
 /// The time between two searches for overdue terms. A run that fails ends at once, and its lanes must show them, too.
 const TERM_CHECK_INTERVAL: Span = Span::millis(100);
 
@@ -70,6 +73,7 @@ pub(crate) struct LeaderCheck {
     members: Members,
     liveness: RoleLiveness,
     election_count: u64,
+    calm_at: Option<TrueTime>,
 }
 
 impl LeaderCheck {
@@ -460,7 +464,10 @@ impl CheckRule<Process> for LeaderCheck {
                 self.on_ended(process, view)
             }
             Event::Resumed { process } => drop(self.resumed.insert(process)),
-            Event::Calm { core } => self.liveness.on_calm(core, view.now()),
+            Event::Calm { core } => {
+                self.calm_at = Some(view.now());
+                self.liveness.on_calm(core, view.now());
+            }
             _ => {}
         }
     }
@@ -479,7 +486,9 @@ impl CheckRule<Process> for LeaderCheck {
     }
 
     fn counts(&self) -> Vec<(&'static str, u64)> {
-        vec![("elections", self.election_count)]
+        // The calm phase may cut a leader off, which no setting would prevent.
+        let expired = self.terms.count_expired(self.calm_at.unwrap_or(TrueTime::NEVER));
+        vec![("elections", self.election_count), (HEALTHY_FAILOVERS, expired)]
     }
 }
 

@@ -15,15 +15,18 @@ struct MeasuredTimes {
 
 impl MeasuredTimes {
     fn of(settings: &RecoverySettings, totals: RunTotals<'_>) -> Self {
-        let steps = totals.get("steps").max(1);
-        let checkpoint_time =
-            settings.checkpoint_takes.0.times(steps / settings.checkpoint_every.max(1));
-        let working = totals.lasted - Span::micros(totals.get("stood_still_us")) - checkpoint_time;
+        let moving = totals.lasted - Span::micros(totals.get("stood_still_us"));
         Self {
-            step: working.mul_div_floor(1, steps),
+            step: mean_step(settings, moving, totals.get("steps")),
             recovery_interval: average(totals.lasted, recovery_count(totals)),
         }
     }
+}
+
+/// Returns the mean time of a step without checkpoints. `moving` is the time of all steps and checkpoints together.
+pub(super) fn mean_step(settings: &RecoverySettings, moving: Span, steps: u64) -> Span {
+    let saving = settings.checkpoint_takes.0.times(steps / settings.checkpoint_every.max(1));
+    (moving - saving).mul_div_floor(1, steps.max(1))
 }
 
 /// Returns the number of recoveries. The first epoch of each run is not a recovery.

@@ -1,5 +1,6 @@
 //! Collects the counters of a run, and the data for its timelines.
 
+use super::formulas::mean_step;
 use super::recoveries::{CompletedRecovery, PastRecoveries, StageTimes, to_millis};
 use crate::checks::evidence::{RostersByEpoch, sent_message};
 use crate::process::Process;
@@ -13,6 +14,9 @@ use interregnum_sim::system::{Measure, MeasureUnit, RunTotals};
 /// The counters of a run. This check judges nothing.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RecoveryCounts {
+    settings: RecoverySettings,
+    /// The longest time of a step without faults. What slow nodes or a shrunk job need beyond it is no goodput.
+    longest_step: Span,
     /// The longest time between two steps that is no standstill.
     patience: Span,
     /// The time after which a fault cannot be the cause of an accusation, if the job has gone on.
@@ -69,6 +73,7 @@ pub(crate) const COUNTERS: &[&str] = &[
     "until_accused_us",
     "unnoticed",
     "max_stood_still_us",
+    "kept_steps_us",
     super::roles::SEPARATE_LEADERS,
 ];
 
@@ -76,18 +81,20 @@ pub(crate) const COUNTERS: &[&str] = &[
 pub(crate) fn measures(run: RunTotals<'_>) -> Vec<Measure> {
     let longest = Span::micros(run.get("max_stood_still_us"));
     let lasted_us = (run.lasted.as_nanos() / 1_000).max(1);
-    let advanced_us = lasted_us.saturating_sub(run.get("stood_still_us"));
-    let share = Span::nanos(advanced_us).mul_div_floor(1_000_000, lasted_us).as_nanos();
+    let goodput = Span::nanos(run.get("kept_steps_us")).mul_div_floor(1_000_000, lasted_us);
     vec![
+        Measure::new("Goodput", MeasureUnit::Ppm, goodput.as_nanos()),
         Measure::new("Longest time of a recovery", MeasureUnit::Ns, longest.as_nanos()),
         Measure::new("Lost steps", MeasureUnit::Count, run.get("lost_steps")),
-        Measure::new("Time in which the job advanced", MeasureUnit::Ppm, share),
     ]
 }
 
 impl RecoveryCounts {
     pub(crate) fn new(settings: &RecoverySettings, scenario: &Scenario) -> Self {
         Self {
+            settings: settings.clone(),
+            longest_step: settings.core_settings(scenario).work.max
+                + scenario.network.delay.longest().times(2),
             patience: settings.patience(scenario),
             longest_until_accused: settings.longest_until_accused(scenario),
             recoveries: PastRecoveries::new(settings.rank_count(scenario)),
@@ -266,6 +273,9 @@ impl Check<Process> for RecoveryCounts {
         let StageTimes { fault_at, accused_at, formed_at } = self.stage_times;
         let is_unnoticed = standstill.is_some() && accused_at.or(formed_at).is_none();
         let unnoticed = if is_unnoticed { fault_at } else { None };
+        let stood_still = self.total_standstill + standstill.unwrap_or_default();
+        let moving = self.now.since(TrueTime::ZERO) - stood_still;
+        let step = mean_step(&self.settings, moving, self.step_count).min(self.longest_step);
         let counts = [
             self.epoch_count,
             self.replaced_count,
@@ -277,13 +287,14 @@ impl Check<Process> for RecoveryCounts {
             self.fetched_count,
             self.result_count,
             self.standstill_count + u64::from(standstill.is_some()),
-            micros(self.total_standstill + standstill.unwrap_or_default()),
+            micros(stood_still),
             self.accused_count,
             micros(
                 self.total_until_accused + unnoticed.map_or(Span::ZERO, |at| self.now.since(at)),
             ),
             u64::from(unnoticed.is_some()),
             micros(self.longest_standstill.max(standstill.unwrap_or_default())),
+            micros(step.times(self.step_count.saturating_sub(self.lost_step_count))),
         ];
         COUNTERS.iter().copied().zip(counts).collect()
     }

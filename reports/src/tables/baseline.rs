@@ -1,0 +1,326 @@
+//! Compares results with those of an earlier command.
+//!
+//! Other seeds give other counts, so a difference is a change only if chance does not explain it.
+
+use super::{Section, Text, Tone};
+use crate::formatting::{format_count, format_number};
+use crate::results::distribution::Distribution;
+use crate::{PropertySum, ScenarioSummary};
+use interregnum_sim::run::verdict::Verdict;
+use std::collections::BTreeSet;
+use std::path::{Component, Path};
+
+/// A difference counts if other seeds alone cause it less often than this, in parts per million. A suite has thousands of
+/// differences that could occur.
+const MAX_CHANCE_PPM: u128 = 20;
+/// Fewer runs, or fewer values, do not show the spread of a measure.
+const MIN_RUNS_FOR_SPREAD: u64 = 10;
+/// The most properties that are compared. A stored file may have any number.
+const MAX_PROPERTIES: usize = 2_000;
+/// The most scenarios that a sentence names.
+const MAX_NAMED: usize = 3;
+
+/// The results of an earlier command.
+#[derive(Clone, Debug)]
+pub struct Baseline {
+    /// Its folder, as the user named it.
+    pub name: String,
+    /// Its scenarios, or the reason why they cannot be read.
+    pub scenarios: Result<Vec<ScenarioSummary>, String>,
+}
+
+/// The same scenario, before and now.
+#[derive(Clone, Copy)]
+struct Pair<'s> {
+    before: &'s ScenarioSummary,
+    now: &'s ScenarioSummary,
+}
+
+impl Baseline {
+    /// Returns a row for each change, the worst first, and sentences about what could not be compared.
+    pub(crate) fn changes(&self, all: &[ScenarioSummary]) -> Section {
+        let mut section =
+            Section::new("Changes since the baseline", &["Change", "Where", "What"], []);
+        let earlier = match &self.scenarios {
+            Ok(earlier) => earlier,
+            Err(reason) => {
+                let note =
+                    format!("Nothing was compared, because the baseline cannot be read: {reason}");
+                return section.with_notes([Text::toned(Tone::Doubtful, note)]);
+            }
+        };
+        let mut pairs = Vec::new();
+        let mut added = Vec::new();
+        for now in all {
+            let before = counterpart(now, earlier, all);
+            section.rows.extend(new_violations(before, now));
+            match before {
+                Some(before) => pairs.push(Pair { before, now }),
+                None => added.push(now),
+            }
+        }
+        for pair in &pairs {
+            section.rows.extend(pair.other_verdict());
+            section.rows.extend(pair.worse_measures());
+        }
+        section.rows.extend(unexercised(earlier, all, &pairs));
+        section.rows.sort_by_key(|row| row[0].tone);
+        let compared = format_count(pairs.len() as u64, "scenario");
+        section.notes.push(match section.rows.len() as u64 {
+            0 if pairs.is_empty() => Text::toned(
+                Tone::Doubtful,
+                format!("The baseline {} has none of these scenarios.", self.name),
+            ),
+            0 => Text::toned(
+                Tone::Good,
+                format!("No change in {compared} since the baseline {}.", self.name),
+            ),
+            count => Text::toned(
+                Tone::Doubtful,
+                format!(
+                    "{} in {compared} since the baseline {}.",
+                    format_count(count, "change"),
+                    self.name
+                ),
+            ),
+        });
+        let is_gone =
+            |it: &&ScenarioSummary| pairs.iter().all(|pair| !std::ptr::eq(pair.before, *it));
+        section
+            .notes
+            .extend(named("Only in the baseline", &Vec::from_iter(earlier.iter().filter(is_gone))));
+        section.notes.extend(named("Not in the baseline", &added));
+        if !pairs.is_empty() && !pairs.iter().any(|pair| pair.shows_spread()) {
+            let note = format!(
+                "Measures are compared only if both commands have at least {MIN_RUNS_FOR_SPREAD} seeds."
+            );
+            section.notes.push(Text::toned(Tone::Untested, note));
+        }
+        section
+    }
+}
+
+/// Finds a scenario in the baseline by its file. A file that has moved is found by its title, if no other has that title.
+fn counterpart<'s>(
+    now: &ScenarioSummary,
+    earlier: &'s [ScenarioSummary],
+    all: &[ScenarioSummary],
+) -> Option<&'s ScenarioSummary> {
+    if let Some(same) = earlier.iter().find(|before| is_same_file(before, now)) {
+        return Some(same);
+    }
+    let has_title = |it: &&ScenarioSummary| {
+        it.case.title == now.case.title && it.case.system == now.case.system
+    };
+    let namesakes = [earlier, all].map(|summaries| summaries.iter().filter(has_title).count());
+    if namesakes == [1, 1] { earlier.iter().find(has_title) } else { None }
+}
+
+fn is_same_file(one: &ScenarioSummary, other: &ScenarioSummary) -> bool {
+    let [one, other] = [one, other]
+        .map(|it| Path::new(&it.case.path).components().filter(|part| *part != Component::CurDir));
+    one.eq(other)
+}
+
+fn named(label: &str, scenarios: &[&ScenarioSummary]) -> Option<Text> {
+    let mut names = Vec::from_iter(scenarios.iter().take(MAX_NAMED).map(|it| it.case.path.clone()));
+    if scenarios.len() > MAX_NAMED {
+        names.push(format!("and {} more", scenarios.len() - MAX_NAMED));
+    }
+    super::listed(Tone::Untested, label, names.into_iter())
+}
+
+fn row(tone: Tone, change: &str, place: &str, what: String) -> Vec<Text> {
+    vec![Text::toned(tone, change), place.into(), what.into()]
+}
+
+fn property_of<'s>(summary: &'s ScenarioSummary, id: &str) -> Option<&'s PropertySum> {
+    summary.properties.iter().find(|sum| sum.total.id == id)
+}
+
+fn new_violations(before: Option<&ScenarioSummary>, now: &ScenarioSummary) -> Vec<Vec<Text>> {
+    let mut rows = Vec::new();
+    for sum in now.properties.iter().filter(|sum| sum.violated_runs > 0 && !now.expects_failure()) {
+        let earlier = before.and_then(|before| property_of(before, &sum.total.id));
+        if earlier.is_none_or(|earlier| earlier.violated_runs == 0) {
+            let what = format!(
+                "{} {}, in {} of {}",
+                sum.total.id,
+                sum.total.name,
+                format_number(sum.violated_runs),
+                format_count(now.runs, "run")
+            );
+            rows.push(row(Tone::Bad, "newly violated", &now.case.path, what));
+        }
+    }
+    rows
+}
+
+/// Returns true if chance hardly puts all `count` special runs among `own` runs, and none among the `others`.
+fn is_significant(count: u64, own: u64, others: u64) -> bool {
+    /// Further runs hardly matter, and a stored file may have any number.
+    const MAX_FACTORS: u64 = 100_000;
+    /// The chance is counted in these parts of one ppm, so that rounding does not matter.
+    const PARTS: u128 = 1_000_000_000;
+    let mut chance = 1_000_000 * PARTS;
+    for taken in 0..count.min(own).min(MAX_FACTORS) {
+        let left = u128::from(own - taken);
+        chance = chance * left / (left + u128::from(others));
+    }
+    chance < MAX_CHANCE_PPM * PARTS
+}
+
+/// Returns a row for each property that no scenario of a system exercises any more, or that one of them has lost.
+fn unexercised(
+    earlier: &[ScenarioSummary],
+    all: &[ScenarioSummary],
+    pairs: &[Pair<'_>],
+) -> Vec<Vec<Text>> {
+    let mut properties = BTreeSet::new();
+    for before in earlier.iter().filter(|before| !before.expects_failure()) {
+        for sum in before.properties.iter().filter(|sum| sum.exercised_runs > 0) {
+            properties.insert((&before.case.system, &sum.total.id, &sum.total.name));
+        }
+    }
+    let mut rows = Vec::new();
+    for (system, id, name) in properties.into_iter().take(MAX_PROPERTIES) {
+        let counts = |summary: &ScenarioSummary| {
+            summary.case.system == *system && !summary.expects_failure()
+        };
+        let exercising = |summary: &ScenarioSummary| {
+            property_of(summary, id).map_or(0, |sum| sum.exercised_runs)
+        };
+        let lost = |place: &str, count: u64| {
+            let what = format!(
+                "{id} {name}, which {} of the baseline exercised",
+                format_count(count, "run")
+            );
+            row(Tone::Doubtful, "no longer exercised", place, what)
+        };
+        let of_system = Vec::from_iter(pairs.iter().filter(|pair| counts(pair.now)));
+        if !of_system.is_empty() && all.iter().all(|now| !counts(now) || exercising(now) == 0) {
+            let count =
+                earlier.iter().filter(|it| counts(it)).map(exercising).fold(0, u64::saturating_add);
+            let runs = |summaries: &[ScenarioSummary]| {
+                summaries
+                    .iter()
+                    .filter(|it| counts(it))
+                    .map(|it| it.runs)
+                    .fold(0, u64::saturating_add)
+            };
+            if of_system.iter().all(|pair| pair.has_same_seeds())
+                || is_significant(count, runs(earlier), runs(all))
+            {
+                rows.push(lost(system, count));
+                continue;
+            }
+        }
+        for Pair { before, now } in of_system {
+            if exercising(now) == 0 && is_significant(exercising(before), before.runs, now.runs) {
+                rows.push(lost(&now.case.path, exercising(before)));
+            }
+        }
+    }
+    rows
+}
+
+impl Pair<'_> {
+    fn has_same_seeds(self) -> bool {
+        self.before.seeds == self.now.seeds
+    }
+
+    fn shows_spread(self) -> bool {
+        self.before.runs.min(self.now.runs) >= MIN_RUNS_FOR_SPREAD
+    }
+
+    fn other_verdict(self) -> Option<Vec<Text>> {
+        let Self { before, now } = self;
+        // The faults of a few among many seeds may miss, and one such run makes its scenario inconclusive.
+        let is_by_chance = |doubtful: &ScenarioSummary, passed: &ScenarioSummary| {
+            doubtful.verdict() == Some(Verdict::Inconclusive)
+                && passed.verdict() == Some(Verdict::Passed)
+                && (1..doubtful.runs).contains(&doubtful.inconclusive)
+                && !self.has_same_seeds()
+                && !is_significant(doubtful.inconclusive, doubtful.runs, passed.runs)
+        };
+        if before.verdict() == now.verdict()
+            || is_by_chance(before, now)
+            || is_by_chance(now, before)
+        {
+            return None;
+        }
+        let verdict = Text::scenario_verdict(now);
+        let what = format!("{}; before: {}", verdict.text, Text::scenario_verdict(before).text);
+        Some(row(verdict.tone?, "another verdict", &now.case.path, what))
+    }
+
+    fn worse_measures(self) -> Vec<Vec<Text>> {
+        let mut rows = Vec::new();
+        for now in &self.now.distributions.0 {
+            let is_same = |it: &&Distribution| it.title == now.title && it.unit == now.unit;
+            if let Some(before) = self.before.distributions.0.iter().find(is_same)
+                && self.shows_spread()
+                && before.count().min(now.count()) >= MIN_RUNS_FOR_SPREAD
+                && now.is_worse_than(before)
+            {
+                let mut middle = [10, 50, 90].map(|percent| before.percentile(percent));
+                middle.sort_unstable();
+                let [low, median, high] = middle.map(|value| before.format(value));
+                let what = format!(
+                    "{}: the median is {}; before, it was {median}, and 8 of 10 values were between {low} and {high}",
+                    now.title,
+                    now.format(now.percentile(50))
+                );
+                rows.push(row(Tone::Doubtful, "a worse measure", &self.now.case.path, what));
+            }
+        }
+        rows
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_data;
+    use interregnum_sim::check::Finding;
+    use interregnum_sim::run::outcome::Observed;
+
+    /// Returns 100 runs from a seed on. The first ones exercise the property with the index 1.
+    fn hundred_runs(first: u64, exercising: u64) -> ScenarioSummary {
+        let runs = (0..100).map(|number| test_data::outcome(first + number, Observed::Held, 0));
+        let mut summary = test_data::summary("t", 100, &Vec::from_iter(runs));
+        summary.seeds.first = first;
+        summary.properties[1].exercised_runs = exercising;
+        summary.properties[1].total.verdict =
+            if exercising > 0 { Finding::Held } else { Finding::NotExercised };
+        summary
+    }
+
+    fn changes(before: ScenarioSummary, now: &ScenarioSummary) -> Vec<String> {
+        let baseline = Baseline { name: "old".to_owned(), scenarios: Ok(vec![before]) };
+        let rows = baseline.changes(std::slice::from_ref(now)).rows;
+        rows.into_iter().map(|row| row[0].text.clone()).collect()
+    }
+
+    #[test]
+    fn a_rare_case_may_be_missing_from_other_seeds_but_not_from_the_same() {
+        assert_eq!(changes(hundred_runs(0, 3), &hundred_runs(100, 0)), [""; 0]);
+        assert_eq!(changes(hundred_runs(0, 3), &hundred_runs(0, 0)), ["no longer exercised"]);
+        assert_eq!(changes(hundred_runs(0, 30), &hundred_runs(100, 0)), ["no longer exercised"]);
+    }
+
+    #[test]
+    fn a_violation_is_new_only_once() {
+        let [held, violated] = [Observed::Held, Observed::Violated]
+            .map(|observed| test_data::summary("t", 1, &[test_data::outcome(0, observed, 1)]));
+        let mut failing = violated.clone();
+        failing.properties[0].violated_runs = 1;
+        let found = changes(held, &failing);
+        assert!(
+            found.contains(&"newly violated".to_owned())
+                && found.contains(&"another verdict".to_owned()),
+            "{found:?}"
+        );
+        assert_eq!(changes(failing.clone(), &failing), [""; 0]);
+    }
+}
