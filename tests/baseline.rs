@@ -34,7 +34,7 @@ fn a_doubled_session_is_a_change_and_other_seeds_are_none() {
     for name in ["new/index.html", "new/summary.md", "again/index.html"] {
         let document = fs::read_to_string(folder.join(name)).unwrap();
         let change = document.find("a worse measure").expect(name);
-        assert!(Some(change) < document.find("Invariants"), "{name}");
+        assert!(Some(change) < document.find("Exercised"), "{name}");
     }
 }
 

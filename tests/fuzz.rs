@@ -38,8 +38,16 @@ fn campaign_files(folder: &Path) -> BTreeMap<String, String> {
                 *second = Value::Null;
             }
             *text = document.to_string();
-        } else if let Some((start, rest)) = text.split_once("The last discovery") {
-            *text = start.to_owned() + &rest[rest.find("Properties").unwrap()..];
+        }
+        // The figure of the course, and the sentence about it in a page or in a summary.
+        let timed = [
+            ("Has it run long enough?", "</figure>"),
+            ("The last discovery", if name.ends_with(".md") { "\n" } else { "</p>" }),
+        ];
+        for (from, to) in timed {
+            if let Some((start, rest)) = text.split_once(from) {
+                *text = start.to_owned() + rest.split_once(to).unwrap().1;
+            }
         }
     }
     assert!(files.remove("journal").is_some());

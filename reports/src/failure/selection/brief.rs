@@ -29,11 +29,7 @@ pub(in crate::failure) fn rank_briefly(
     let mut sources = search.sources(origin);
     sources.retain(|(distance, index)| *distance == 0 || !folded.contains(index));
     let mut candidates = search.distances(sources);
-    let failing_node = origin.steps.last().and_then(|index| steps.all[*index].node);
-    let aside = |index: usize| {
-        let step = &steps.all[index];
-        if step.is_on(origin.nodes) || step.node == failing_node { 0 } else { HOP / 2 }
-    };
+    let aside = |index: usize| if steps.all[index].is_on(origin.nodes) { 0 } else { HOP / 2 };
     // A bug may act in each step, so only its nearest step is sure to be shown.
     let bugs = (0..steps.all.len()).rev().filter(|index| steps.all[*index].has_bug());
     let bug = bugs.min_by_key(|it| candidates.get(it).unwrap_or(&(2 * MAX_DISTANCE)) + aside(*it));

@@ -12,7 +12,7 @@ use litemap::LiteMap;
 /// The check of F1.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct StoreCheck {
-    /// The highest epoch of each role in which a store accepted an action, with the time and the client.
+    /// The highest epoch of each role in which a store accepted an action, with the time and that store.
     highest_accepted: LiteMap<RoleId, (Epoch, TrueTime, ProcessId)>,
     accepted_count: u64,
     refused_count: u64,
@@ -46,14 +46,14 @@ impl CheckRule<Process> for StoreCheck {
         }
         self.accepted_count += 1;
         let now = view.now();
-        let (highest, accepted_at, earlier_client) =
-            *self.highest_accepted.entry(*role).or_insert((*epoch, now, to));
+        let (highest, accepted_at, earlier_store) =
+            *self.highest_accepted.entry(*role).or_insert((*epoch, now, from));
         if *epoch == highest {
             return judge.checked(&F1);
         }
         judge.exercised(&F1);
         if *epoch > highest {
-            self.highest_accepted.insert(*role, (*epoch, now, to));
+            self.highest_accepted.insert(*role, (*epoch, now, from));
             return;
         }
         let summary = format!(
@@ -62,10 +62,10 @@ impl CheckRule<Process> for StoreCheck {
         let failure = Failure::new(&F1, summary)
             .because(
                 accepted_at,
-                earlier_client.node,
-                format!("{earlier_client} acted in {highest}"),
+                earlier_store.node,
+                format!("{earlier_store} accepted an action in {highest}"),
             )
-            .because(now, to.node, format!("{to} acts in {epoch}"));
+            .because(now, from.node, format!("{from} accepts one in {epoch}"));
         judge.fail(failure);
     }
 
