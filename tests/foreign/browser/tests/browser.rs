@@ -148,13 +148,20 @@ const SCREEN: View = View { scheme: Scheme::Light, scripts: true, width: 1200, h
 fn the_first_invariant_of_a_run_is_within_two_screens() {
     let chromium = Chromium::start();
     let failure = format!("{ROOT}/docs/examples/random-failure.json");
-    let runs = [("recovery/worker-falls.json", Exit::Passed), ("recovery/rack-loss.json", Exit::Passed), (&failure, Exit::Failed)];
+    let runs = [
+        ("recovery/worker-falls.json", Exit::Passed),
+        ("recovery/rack-loss.json", Exit::Passed),
+        (&failure, Exit::Failed),
+    ];
     for (scenario, exit) in runs {
         let (_folder, file) = report_of(&["run", scenario], exit);
         let page = chromium.open(&file, "", SCREEN);
-        let bottom = page.text("Math.ceil(document.querySelector('.invariants td').getBoundingClientRect().bottom)");
+        let bottom = page.text(
+            "Math.ceil(document.querySelector('.invariants td').getBoundingClientRect().bottom)",
+        );
         assert!(bottom.parse::<u32>().unwrap() <= 1_600, "{scenario}: {bottom}");
-        let shows_arrows = "[...document.querySelectorAll('.arrow')].some(it => it.checkVisibility())";
+        let shows_arrows =
+            "[...document.querySelectorAll('.arrow')].some(it => it.checkVisibility())";
         assert_eq!(page.text(shows_arrows), (exit == Exit::Failed).to_string());
     }
 }
