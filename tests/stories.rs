@@ -373,3 +373,13 @@ fn the_step_of_a_bug_is_on_the_failing_node_and_a_crash_follows_the_step_that_it
     let text = output(&["replay", "disk-paxos/forgets-its-ballot", "--seed", "1", "--steps"]);
     assert_in_order(&text, &["0.086s  n0 ends the read", "0.086s  n0 crashes"]);
 }
+
+#[test]
+fn a_late_moment_keeps_its_seconds() {
+    let scenario = json!({
+        "version": 1, "system": "register", "workload": { "clients": 1, "pause": "10s" }, "duration": "21m",
+        "faults": [{ "at": "1228s", "for": "20s", "crash": { "target": "all" } }],
+    });
+    let (_, text, _) = interregnum(&["run", &Folder::with("s.json", scenario).arg("s.json")]);
+    assert!(text.contains("20m 28s  all nodes crash"), "{text}");
+}

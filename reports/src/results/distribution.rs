@@ -102,7 +102,7 @@ fn longest_time_without_leader(outcome: &Outcome) -> Option<u64> {
 }
 
 impl Distribution {
-    fn is_lower_worse(&self) -> bool {
+    pub(crate) fn is_lower_worse(&self) -> bool {
         self.unit == MeasureUnit::Ppm
     }
 
@@ -156,16 +156,12 @@ impl Distribution {
         }
     }
 
-    /// Returns true if the median is worse than that of `earlier`, by more than the range of the middle 80 % of its values.
-    pub(crate) fn is_worse_than(&self, earlier: &Self) -> bool {
-        let median = self.percentile(50);
-        let earlier_median = earlier.percentile(50);
-        let spread = earlier.percentile(90).abs_diff(earlier.percentile(10));
-        // Equal values may be rounded to neighbouring ones.
-        let last_digit = 10_u64.pow(median.min(earlier_median).max(1).ilog10()) / 100;
-        let is_worse =
-            if self.is_lower_worse() { median < earlier_median } else { median > earlier_median };
-        is_worse && median.abs_diff(earlier_median) > spread.saturating_add(last_digit)
+    /// Formats a value that is given in `parts` of its unit. A count gets one decimal place.
+    pub(crate) fn format_mean(&self, value: u64, parts: u64) -> String {
+        if self.unit == MeasureUnit::Count {
+            return format_decimal(value.saturating_mul(10) / parts, 1);
+        }
+        self.format(value / parts)
     }
 
     /// Returns the label of a histogram's bar.
@@ -231,16 +227,6 @@ mod tests {
         );
         let shares = distribution(MeasureUnit::Ppm, (1..=100).map(|percent| percent * 10_000));
         assert_eq!(shares.figures().map(|it| it.1), ["50.5 %", "51 %", "11 %", "1 %"]);
-    }
-
-    #[test]
-    fn a_measure_is_worse_only_beyond_its_spread() {
-        let times = |from: u64| distribution(MeasureUnit::Ns, from..from + 100);
-        assert!(!times(170).is_worse_than(&times(100)) && times(190).is_worse_than(&times(100)));
-        assert!(!times(100).is_worse_than(&times(500)));
-        let share = |ppm| distribution(MeasureUnit::Ppm, [ppm; 10].into_iter());
-        assert!(share(990_000).is_worse_than(&share(1_000_000)));
-        assert!(!share(999_999).is_worse_than(&share(1_000_000)));
     }
 
     #[test]

@@ -21,7 +21,7 @@ pub(crate) mod values;
 mod whole_run;
 pub(crate) mod words;
 
-use crate::formatting::{format_length, format_time};
+use crate::formatting::format_time;
 use interregnum_sim::check::RoleLane;
 use interregnum_sim::internal::Chronicle;
 use interregnum_sim::run::outcome::{Outcome, as_hex};
@@ -239,7 +239,7 @@ impl Story {
             0 => 3,
             1..100 => 2,
             100..600 => 1,
-            _ => return format_length(at_ns),
+            _ => return words::instant(at_ns),
         };
         let fraction = at_ns % 1_000_000_000 / 10_u64.pow(9 - decimals);
         format!("{}.{fraction:0width$}s", at_ns / 1_000_000_000, width = decimals as usize)

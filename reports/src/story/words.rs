@@ -5,7 +5,7 @@ use super::node_names::{Names, fold_runs_of_nodes};
 use super::processes::ProcessChange;
 use super::values::round_times;
 use super::{Moment, Repeats, Story};
-use crate::formatting::{format_count, format_length, format_number};
+use crate::formatting::{format_count, format_length, format_number, format_time, three_digits};
 use interregnum_core::{NodeId, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{HighlightKind, HolderTerm, RoleLane};
 use interregnum_sim::internal::LinkEnds;
@@ -276,6 +276,12 @@ pub(crate) fn clock_rate(ppm: i64) -> String {
     }
 }
 
+/// Formats a time of a run with three digits, but at least to the second.
+pub(super) fn instant(at_ns: u64) -> String {
+    const SECOND_NS: u64 = 1_000_000_000;
+    format_time(three_digits(at_ns).max(at_ns / SECOND_NS * SECOND_NS))
+}
+
 /// Describes outages that follow each other closely, at their end.
 pub(super) fn outages(series: &[Outage]) -> String {
     let length = format_length(series.iter().map(|outage| outage.lasted_ns).sum());
@@ -318,7 +324,8 @@ impl Moment {
         let Some(Repeats { count, from_ns, to_ns }) = self.repeats else {
             return self.what.clone();
         };
-        let (from, to) = (format_length(from_ns), format_length(to_ns));
+        let from = instant(from_ns);
+        let to = instant(to_ns);
         let when = if from == to { format!("at {from}") } else { format!("from {from} to {to}") };
         format!("{} ({} more like it {when})", self.what, format_number(count as u64))
     }

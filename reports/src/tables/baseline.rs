@@ -2,6 +2,8 @@
 //!
 //! Other seeds give other counts, so a difference is a change only if chance does not explain it.
 
+mod measures;
+
 use super::{Section, Text, Tone};
 use crate::formatting::{format_count, format_number};
 use crate::results::distribution::Distribution;
@@ -76,7 +78,7 @@ impl Baseline {
                 format!("No change in {compared} since the baseline {}.", self.name),
             ),
             count => Text::toned(
-                Tone::Doubtful,
+                section.rows[0][0].tone.unwrap_or(Tone::Doubtful),
                 format!(
                     "{} in {compared} since the baseline {}.",
                     format_count(count, "change"),
@@ -90,6 +92,10 @@ impl Baseline {
             .notes
             .extend(named("Only in the baseline", &Vec::from_iter(earlier.iter().filter(is_gone))));
         section.notes.extend(named("Not in the baseline", &added));
+        let with_spread = pairs.iter().filter(|pair| pair.shows_spread());
+        let new_measures = BTreeSet::from_iter(with_spread.flat_map(|pair| pair.new_measures()));
+        let label = "Not compared, because the baseline lacks these measures";
+        section.notes.extend(super::listed(Tone::Doubtful, label, new_measures.into_iter()));
         if !pairs.is_empty() && !pairs.iter().any(|pair| pair.shows_spread()) {
             let note = format!(
                 "Measures are compared only if both commands have at least {MIN_RUNS_FOR_SPREAD} seeds."
@@ -260,21 +266,19 @@ impl Pair<'_> {
             let is_same = |it: &&Distribution| it.title == now.title && it.unit == now.unit;
             if let Some(before) = self.before.distributions.0.iter().find(is_same)
                 && self.shows_spread()
-                && before.count().min(now.count()) >= MIN_RUNS_FOR_SPREAD
-                && now.is_worse_than(before)
+                && let Some(what) = measures::describe_worsening(before, now)
             {
-                let mut middle = [10, 50, 90].map(|percent| before.percentile(percent));
-                middle.sort_unstable();
-                let [low, median, high] = middle.map(|value| before.format(value));
-                let what = format!(
-                    "{}: the median is {}; before, it was {median}, and 8 of 10 values were between {low} and {high}",
-                    now.title,
-                    now.format(now.percentile(50))
-                );
                 rows.push(row(Tone::Doubtful, "a worse measure", &self.now.case.path, what));
             }
         }
         rows
+    }
+
+    /// Returns the titles of the measures that the baseline lacks, such as those that its release did not have.
+    fn new_measures(self) -> Vec<String> {
+        let mut titles = Vec::from_iter(self.now.distributions.shown().map(|it| it.title.clone()));
+        titles.retain(|title| self.before.distributions.0.iter().all(|it| it.title != *title));
+        titles
     }
 }
 
