@@ -329,6 +329,7 @@ fn scenarios_for_the_simulator_only_are_refused() {
             r#""torn_write": { "target": "all" }"#,
             "faults[1]: `torn_write` is only simulated",
         ),
+        ("paxos", r#""reads_only": {}"#, "faults[1]: `reads_only` is only simulated"),
         (
             "paxos",
             r#""crash": { "target": "all", "after_effects": 1 }"#,

@@ -48,13 +48,19 @@ impl<M: Machine> Requests for Turns<M> {
         new_call(Turn { client: client.0, number, id: self.count, random: rng.word() })
     }
 
-    fn next_read(&mut self, client: Client, number: u64, rng: &mut SeededRng) -> Option<M::Call> {
+    fn next_read(
+        &mut self,
+        client: Client,
+        number: &mut u64,
+        rng: &mut SeededRng,
+    ) -> Option<M::Call> {
         let count = self.count;
         for _ in 0..MAX_DRAWS_FOR_READ {
-            let call = self.next(client, number, rng);
+            let call = self.next(client, *number, rng);
             if (self.is_read)(&call) {
                 return Some(call);
             }
+            *number += 1;
         }
         self.count = count;
         None

@@ -67,8 +67,8 @@ pub(crate) struct Coverage<'t> {
     first_doubt: Option<String>,
     /// The number of runs in which a client was never served.
     starved_count: u64,
-    /// The longest outage of a run that passed, if it was long.
-    long_outage: Option<Span>,
+    /// The longest outage of a run that passed, if it was long, and the seed of that run.
+    long_outage: Option<(Span, u64)>,
 }
 
 impl<'t> Coverage<'t> {
@@ -149,8 +149,8 @@ impl<'t> Coverage<'t> {
             self.first_doubt.get_or_insert_with(|| format!("seed {:#x}: {reason}", outcome.seed));
         }
         if judgement.reasons.is_empty() {
-            self.long_outage =
-                self.long_outage.max(outcome.latency.long_outage(outcome.virtual_ns));
+            let outage = outcome.latency.long_outage(outcome.virtual_ns);
+            self.long_outage = self.long_outage.max(outage.map(|time| (time, outcome.seed)));
             for caveat in &outcome.caveats {
                 *self.notes.entry(caveat.what.clone()).or_default() += 1;
             }
@@ -168,12 +168,13 @@ impl<'t> Coverage<'t> {
     pub(crate) fn summary(&self, scenario: &Scenario) -> String {
         let Self { seeds, inconclusive_count, starved_count, .. } = self;
         let events = format_count(self.event_count, "event");
-        let outage =
-            self.long_outage.map(|time| format!("; no client was served for up to {time}"));
-        let outage = outage.unwrap_or_default();
         let system = &scenario.system;
-        let mut text =
-            format!("{system}: {seeds}, {events}, {inconclusive_count} inconclusive{outage}\n");
+        let mut text = format!("{system}: {seeds}, {events}, {inconclusive_count} inconclusive\n");
+        if let Some((time, seed)) = self.long_outage {
+            text += &format!(
+                "  With seed {seed:#x}, no client was served for {time}. That broke no limit of this test.\n"
+            );
+        }
         let mut add = |title: &str, items: Vec<String>| {
             if !items.is_empty() {
                 text += &format!("  {title}: {}\n", items.join(", "));

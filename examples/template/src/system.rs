@@ -168,7 +168,7 @@ impl Requests for AlternatingRequests {
     }
 
     /// Lets random faults make a client give up its write during an outage, and read instead.
-    fn next_read(&mut self, _: Client, _: u64, _: &mut SeededRng) -> Option<Request> {
+    fn next_read(&mut self, _: Client, _: &mut u64, _: &mut SeededRng) -> Option<Request> {
         Some(Request::Read)
     }
 

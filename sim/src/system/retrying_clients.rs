@@ -47,10 +47,12 @@ pub trait Requests {
 
     /// Returns a request that changes nothing, for a client that the fault `reads_only` hits. The client then gives up its open
     /// request, which may still take effect. With `None`, it keeps that request, and is silent until the fault ends.
+    ///
+    /// The method may raise `request_number`, to skip the numbers of requests that would be writes.
     fn next_read(
         &mut self,
         client: Client,
-        request_number: u64,
+        request_number: &mut u64,
         rng: &mut SeededRng,
     ) -> Option<Self::Call> {
         let _ = (client, request_number, rng);
@@ -326,8 +328,8 @@ where
 
     fn on_wake_to_read(&mut self, client: Client, context: &mut ClientContext<'_, M>) {
         let Some(state) = self.clients.get_mut(client.0 as usize) else { return };
-        let number = state.request_number + 1;
-        let Some(read) = self.requests.next_read(client, number, context.rng()) else {
+        let mut number = state.request_number + 1;
+        let Some(read) = self.requests.next_read(client, &mut number, context.rng()) else {
             state.awaited_call_id = None;
             // The limits on service allow for one attempt that is under way when a fault ends.
             return context.set_alarm(client, self.settings.timeout.mul_div_ceil(1, 2));

@@ -44,6 +44,7 @@ pub(super) fn effects_of(
     let hit = Hit { targets, processes: processes.collect(), nodes: scenario.cluster.nodes };
     let usual_delay = &scenario.network.delay;
     let effects = match kind {
+        _ if fault.named_kind().is_some() => return refuse(fault.field_in_file()),
         FaultKind::Pause(pause) if pause.clock_stops => return refuse("clock_stops"),
         FaultKind::SlowDisk(SlowDisk { from: Some(_), .. })
         | FaultKind::HungDisk(UnavailableDisks { from: Some(_), .. })

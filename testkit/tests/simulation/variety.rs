@@ -71,7 +71,7 @@ impl Machine for Replica {
 
 fn replicas(count: u8) -> Simulation<Replica> {
     Simulation::new(count, |_, nodes| Config { nodes, timeout: Span::millis(100), view: 1 })
-        .clients(1, |turn| if turn.id % 2 == 0 { Request::Write } else { Request::Read })
+        .clients(1, |turn| if turn.number % 2 == 0 { Request::Write } else { Request::Read })
         .reply_invariant("replies are right", (), |(), _, is_right| *is_right)
 }
 
@@ -120,6 +120,15 @@ fn a_client_that_cannot_read_is_silent_and_then_goes_on() {
     let all = served(json!([]));
     let half = served(json!([{ "at": "1s", "for": "5s", "reads_only": {} }]));
     assert!((all * 4 / 10..all * 6 / 10).contains(&half), "{half} of {all}");
+}
+
+#[test]
+fn a_client_finds_its_reads_although_their_numbers_decide() {
+    let test = replicas(1).reads(|request| *request == Request::Read);
+    let file =
+        json!({ "duration": "10s", "faults": [{ "at": "0s", "for": "10s", "reads_only": {} }] });
+    let served = load(test, file).unwrap().prepared.run(1).counts["served"];
+    assert!(served > 100, "{served}");
 }
 
 #[test]

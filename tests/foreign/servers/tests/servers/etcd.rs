@@ -96,6 +96,6 @@ fn survives_crashes_and_power_failures() {
 /// A node answers such a read without asking the leader.
 #[test]
 fn serializable_reads_are_stale() {
-    let what = first_violation(simulation(GetOptions::new().with_serializable()), 0..200);
+    let what = first_violation(simulation(GetOptions::new().with_serializable()), 0..200).what;
     assert!(what.contains("no order of the operations"), "{what}");
 }

@@ -11,6 +11,7 @@ mod tickets;
 mod zookeeper;
 
 use interregnum_linux::prelude::*;
+use interregnum_sim::run::outcome::Violation;
 use seeds::{failure_of, seeds};
 use std::ops::Range;
 use std::path::PathBuf;
@@ -25,14 +26,14 @@ fn rust_server(binary: impl Into<PathBuf>) -> Program {
     Program::new(binary).ready_when_prints("listening")
 }
 
-/// Returns the description of the first failure. Unlike `failure_of`, it makes no reduction, which takes ten minutes with a slow
+/// Returns the first failure. Unlike `failure_of`, it makes no reduction, which takes ten minutes with a slow
 /// server.
-fn first_violation<M: Machine>(test: Simulation<M>, mut seeds: Range<u64>) -> String {
+fn first_violation<M: Machine>(test: Simulation<M>, mut seeds: Range<u64>) -> Violation {
     let mut scenario = None;
     let system = register(test.scenario(|own| scenario = Some(own.clone())));
     let prepared = system.prepare(&scenario.unwrap()).unwrap();
     let violation = seeds.find_map(|seed| prepared.run(seed).violation);
-    violation.expect("no seed has failed").what
+    violation.expect("no seed has failed")
 }
 
 #[test]

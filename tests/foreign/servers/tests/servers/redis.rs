@@ -1,7 +1,7 @@
 //! Redis with two replicas and three sentinels, and clients that increment a counter with the crate `redis`. If an
 //! acknowledged increment is lost, a later one returns the same number.
 
-use crate::{DEADLINE, failure_of, seeds};
+use crate::{DEADLINE, failure_of, first_violation, seeds};
 use interregnum_linux::prelude::*;
 use interregnum_tokio::prelude::*;
 use redis::aio::MultiplexedConnection;
@@ -104,11 +104,21 @@ pub(crate) fn with_sentinels() -> Test {
     with_counter(test)
 }
 
+fn with_failovers() -> Test {
+    with_sentinels().random_faults([ChaosKind::Partition, ChaosKind::Crash])
+}
+
 /// A master replies before a replica has the write, and the sentinels may promote that replica.
 #[test]
 fn a_failover_loses_acknowledged_writes() {
-    let test = with_sentinels().random_faults([ChaosKind::Partition, ChaosKind::Crash]);
-    let failure = failure_of(test, 0..200);
+    let violation = first_violation(with_failovers(), 0..200);
+    assert_eq!(violation.invariant, "no acknowledged write is lost", "{}", violation.what);
+}
+
+#[test]
+#[ignore = "takes a quarter of an hour, so the step `foreign-reduction` runs it once a week"]
+fn the_loss_of_writes_is_reduced_to_a_few_faults() {
+    let failure = failure_of(with_failovers(), 0..200);
     assert!(failure.contains("`no acknowledged write is lost`"));
     let (_, reduction) = failure.split_once("Reduced from ").unwrap();
     let (_, result) = reduction.split_once(" to ").unwrap();

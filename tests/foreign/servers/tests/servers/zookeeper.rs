@@ -110,6 +110,6 @@ fn cannot_start_with_an_empty_log() {
     let before_first_sync = Fault::power_loss(Target::All).before("sync").on_files("log.*");
     let fault = before_first_sync.lasting(Span::millis(10));
     let test = simulation_with(Program::new("java")).faults([fault]).lasting(Span::secs(2));
-    let what = first_violation(test, 0..20);
+    let what = first_violation(test, 0..20).what;
     assert!(what.contains("FileTxnLog$FileTxnIterator.init"), "{what}");
 }
