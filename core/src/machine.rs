@@ -346,6 +346,8 @@ pub struct Preview {
     pub has_disk_faults: bool,
     /// The fault that lets the threads of this node rest, if one lasts.
     pub thread_rests: Option<ThreadRests>,
+    /// True if the processes of a real program are paused, so that this step is only for their kernel.
+    pub is_paused: bool,
 }
 
 /// A fault that lets single threads of real programs rest.

@@ -43,4 +43,6 @@ pub(crate) enum Template {
     Postgres,
     /// The transactions of a real MariaDB, with a client in Python. It needs no Rust.
     Mariadb,
+    /// Three candidates in Python that elect a leader over Redis, and a store that checks fencing tokens. It needs no Rust.
+    Election,
 }

@@ -19,16 +19,21 @@ pub(crate) struct Failures<'k> {
 
 /// Returns the texts that name the failure of this run. No text excuses a run that cannot be repeated.
 pub(crate) fn known_as(known: &[&'static str], outcome: &Outcome) -> Vec<&'static str> {
-    let violation = outcome.violation.as_ref().filter(|it| it.invariant != REPEATABLE.id);
-    let is_named = |text: &&str| {
-        let names = |id: &str| id == *text || id.strip_prefix("always: ") == Some(text);
-        let is_text =
-            !text.is_empty() && !outcome.properties.iter().any(|property| names(&property.id));
-        violation.is_some_and(|it| {
-            names(&it.invariant) || is_text && without_expected_results(&it.what).contains(text)
-        })
-    };
-    known.iter().copied().filter(is_named).collect()
+    let Some(violation) = &outcome.violation else { return Vec::new() };
+    let ids = Vec::from_iter(outcome.properties.iter().map(|property| &*property.id));
+    known
+        .iter()
+        .copied()
+        .filter(|text| describes(text, &violation.invariant, &violation.what, &ids))
+        .collect()
+}
+
+/// Returns true if a text of `known_failures` stands for this failure of a property. `ids` are those of all properties.
+pub(crate) fn describes(text: &str, property: &str, what: &str, ids: &[&str]) -> bool {
+    let names = |id: &str| id == text || id.strip_prefix("always: ") == Some(text);
+    let is_text = !text.is_empty() && !ids.iter().any(|id| names(id));
+    property != REPEATABLE.id
+        && (names(property) || is_text && without_expected_results(what).contains(text))
 }
 
 impl<'k> Failures<'k> {

@@ -21,8 +21,6 @@ pub struct Conventions {
     /// True if a scenario can list any kind of fault, and thereby says that the nodes must survive it. Damage to data is
     /// then always limited to a minority of the nodes.
     pub tolerates_listed_kinds: bool,
-    /// True if clients must be served during the faults only while all nodes work, and not while a majority does.
-    pub serves_only_with_all_nodes: bool,
     /// The most by which random faults let a clock run fast or slow, unless the scenario's own clocks are worse. With
     /// `None`, the limit is the scenario's, or 500,000 ppm if its clocks are exact.
     pub clock_rate_ppm: Option<u32>,
@@ -36,7 +34,6 @@ impl Conventions {
         has_old_replies: true,
         sorts_roles: false,
         tolerates_listed_kinds: false,
-        serves_only_with_all_nodes: false,
         clock_rate_ppm: None,
         min_calm_time_of_programs: Span::secs(3),
     };

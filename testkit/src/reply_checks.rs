@@ -159,6 +159,10 @@ impl<M: Machine<Call: Eq, Reply: Ord>, S: MachineData + Ord> Check<M> for ModelC
         self.histories.finish(view, report);
     }
 
+    fn judge_so_far(&mut self, view: View<'_, M>, report: &mut Report) {
+        self.histories.judge_so_far(view, report);
+    }
+
     fn tallies(&self) -> Vec<PropertyCounts> {
         Check::<M>::tallies(&self.histories)
     }

@@ -9,6 +9,7 @@ use crate::requests::Requests;
 use crate::resolution::Resolved;
 use crate::settings::Settings;
 use crate::state_checks::{Cluster, Committed, Eventually, StateInvariant};
+use crate::updates_served::UpdatesServed;
 use interregnum_core::{
     Assertion, Machine, MachineData, NodeId, NodeSet, ProcessId, Span, WallTime,
 };
@@ -175,6 +176,8 @@ pub struct Simulation<M: Machine, F = RustTest> {
     /// The closures of invariants, by the ids of their properties.
     pub(crate) closures: BTreeMap<String, Closure>,
     pub(crate) checks: Vec<NewCheck<M, F>>,
+    /// These run only if the test calls [`Self::recovers_fully`].
+    pub(crate) checks_of_full_recovery: Vec<NewCheck<M, F>>,
     /// The longest bound of a liveness property.
     pub(crate) calm_bound: Span,
     pub(crate) roles: Vec<Role<M>>,
@@ -300,6 +303,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
             properties: Vec::new(),
             closures: BTreeMap::new(),
             checks: Vec::new(),
+            checks_of_full_recovery: Vec::new(),
             calm_bound: Span::ZERO,
             roles: Vec::new(),
             clients: None,
@@ -750,7 +754,8 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     /// 3. This long after its faults, the cluster must be nearly as good as a fresh one: in its rate of service, and in a
     ///    failover of each [role](Self::role).
     ///
-    /// Some seeds then have long periods without any change.
+    /// After the faults, a call that is none of the [`reads`](Self::reads) must be served, too. Some seeds have long periods
+    /// without any change.
     ///
     /// # Panics
     /// If it is called twice.
@@ -765,7 +770,23 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         let property = Property::interned(Liveness, "the cluster recovers fully", demand, demand);
         self.full_recovery = Some((property, within));
         self.checks.push(Box::new(move |_, _| Box::new(ClientsServed::new(property, within))));
+        self.checks.push(Box::new(move |own, _| {
+            Box::new(UpdatesServed::new(property, within, own.is_read))
+        }));
         self.declare(property)
+    }
+
+    /// Adds a further check of the property with this id. It runs only if the test calls [`Self::recovers_fully`].
+    #[doc(hidden)]
+    pub fn with_check_of_full_recovery(
+        mut self,
+        id: &str,
+        new_check: impl Fn(&'static Property) -> Box<dyn Check<M>> + Send + Sync + 'static,
+    ) -> Self {
+        if let Some(&property) = self.properties.iter().find(|property| property.id == id) {
+            self.checks_of_full_recovery.push(Box::new(move |_, _| new_check(property)));
+        }
+        self
     }
 }
 

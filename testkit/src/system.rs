@@ -1,5 +1,6 @@
 //! A [`Simulation`] as a system of the simulator.
 
+use crate::failures::describes;
 use crate::frontend::Frontend;
 use crate::simulation::{NodeKinds, Simulation};
 use interregnum_core::WallTime;
@@ -131,6 +132,14 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
         Some(FullRecovery::within(within, roles).stated_by_test())
     }
 
+    fn is_known_failure(&self, failure: &Failure) -> bool {
+        let ids = Vec::from_iter(self.properties.iter().map(|property| property.id));
+        self.known_failures
+            .iter()
+            .flatten()
+            .any(|text| describes(text, failure.property.id, &failure.what, &ids))
+    }
+
     fn slow_service(&self, _: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {
         let (property, within) = self.slow_service?;
         Some(SlowService::within(property, within(slowness)))
@@ -181,6 +190,11 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<M>>> {
         let mut checks: Vec<_> =
             self.checks.iter().map(|new_check| new_check(self, setup.scenario)).collect();
+        if self.full_recovery.is_some() {
+            for new_check in &self.checks_of_full_recovery {
+                checks.push(new_check(self, setup.scenario));
+            }
+        }
         checks.extend(F::checks(self, setup));
         if self.conventions.sorts_roles {
             for (name, has_role) in &self.roles {
@@ -234,11 +248,8 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
 
     fn serving(&self, setup: &Setup<'_, Self>, view: View<'_, M>) -> SufficientSets {
         let mut sets = self.core(setup, view);
-        if self.full_recovery.is_none() {
-            if self.conventions.serves_only_with_all_nodes {
-                sets.at_least = sets.among.len();
-            }
-        } else if !Profile::of(self).waits_until_ready
+        if self.full_recovery.is_some()
+            && !Profile::of(self).waits_until_ready
             && let Some(readiness) = self.readiness_in(setup.scenario)
         {
             // A node may need a majority of others to become ready. A real program only needs time for its start.

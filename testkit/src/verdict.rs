@@ -122,7 +122,7 @@ impl<M: Machine> Simulation<M> {
         let requests = self.requests.completed(self.name, self.founder_count);
         let file = self.scenario_file.clone();
         let is_regression = self.is_regression;
-        let known = self.known_failures.take();
+        let known = self.known_failures.clone();
         let closures = std::mem::take(&mut self.closures);
         let socket_faults = self.possible_socket_faults();
         let registry = Registry::new().with(register(self));

@@ -128,9 +128,9 @@ fn a_resolver_that_has_missed_a_name_gets_it_from_the_name_server() {
         my $count = grep /db-0/, <$hosts>;
         my $first = ask();
         select undef, undef, undef, 0.5;
-        print "$count lines, $first, then ", ask(), time - (stat "/etc/hosts")[9] < 2 ? ", new\n" : ", old\n";
+        print "$count lines, $first, then ", ask(), "\n";
         sleep 1000"#;
-    let expected = "0 lines, error 3, then 10.0.0.1, new";
+    let expected = "0 lines, error 3, then 10.0.0.1";
     let watcher = json!({
         "name": "watcher", "command": ["perl", "-e", watcher], "ready_when_prints": "^ready",
         "never_prints": [expected],

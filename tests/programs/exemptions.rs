@@ -116,3 +116,37 @@ fn a_range_passes_if_few_of_its_runs_have_a_known_failure() {
     assert_has(&junit, "The known failure `panic` has ended");
     assert_has(&printed.stdout, "The known failure `panic` has ended");
 }
+
+#[test]
+fn a_power_failure_keeps_a_durable_file_whose_folder_was_renamed_or_that_was_linked() {
+    for writes in [
+        "mkdir /data/new; echo 1 >/data/new/VERSION; mv /data/new /data/db",
+        "mkdir /data/db; echo 1 >/data/new; ln /data/new /data/db/VERSION",
+    ] {
+        let folder =
+            Folder::with_commands(json!([fragile(writes, "[ ! -s /data/db/VERSION ]")]), &[]);
+        folder.run_with(1, total_power_failure(), 1);
+        folder.edit("p.json", |file| file["servers"][0]["durable_files"] = json!(["db/VERSION"]));
+        assert_has(&folder.run_with(1, total_power_failure(), 0), "no power failure could damage");
+    }
+}
+
+#[test]
+fn a_known_crash_of_a_child_does_not_hide_that_of_another_one() {
+    let crashing =
+        |name, delay| server(name, &format!("(sleep {delay}; sh -c 'kill -SEGV $$'; true) &"));
+    let folder = Folder::with_commands(json!([crashing("app", 0.1), crashing("db", 0.2)]), &[]);
+    folder.edit("p.json", |file| file["known_failures"] = json!(["app-0 loses"]));
+    assert_has(&folder.run_with(2, calm(), 1), "db-0 loses its process");
+    folder.edit("p.json", |file| file["known_failures"] = json!(["app-0 loses", "db-0 loses"]));
+    folder.run_with(2, calm(), 3);
+}
+
+#[test]
+fn a_kind_that_is_spared_from_loss_still_gets_sigterm() {
+    let script = "trap 'exit 101' TERM; echo ready; sleep 9999 & wait";
+    let db = with(server("db", script), json!({ "spared_from": ["loss"] }));
+    let folder = Folder::with_commands(json!([db, server("app", "")]), &[]);
+    let signals = json!({ "chaos": { "for": "20s", "kinds": ["signal-term"], "exact": true } });
+    assert_has(&folder.run_with(2, signals, 1), "db-0 exits with status 101");
+}

@@ -2,12 +2,15 @@
 #![cfg(all(feature = "programs", target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 
 mod commands;
+mod elections;
 mod episodes;
 mod exemptions;
 mod explanations;
 mod full_recovery;
+mod kernel;
 mod replicas;
 mod root_folders;
+mod service;
 mod verdicts;
 
 use crate::fixtures::in_one_row;

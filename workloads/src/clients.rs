@@ -355,6 +355,9 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
         reply: &Reply,
         context: &mut ClientContext<'_, M>,
     ) {
+        if *reply == Reply::LockLost {
+            return context.not_served();
+        }
         let Some((request, node, is_calm)) = self.open.remove(&id) else {
             return context.not_served();
         };
@@ -399,7 +402,9 @@ impl<M: Machine<Call = Request, Reply = Reply>> Workload<M> for Clients {
         if reply.is_result_of(request) {
             context.report_result(match request {
                 _ if request.is_read() => ResultKind::Read,
-                Request::Cas { .. } if !reply.is_update() => ResultKind::Mismatch,
+                Request::Cas { .. } | Request::Acquire { .. } if !reply.is_update() => {
+                    ResultKind::Mismatch
+                }
                 _ => ResultKind::Update,
             });
             if is_calm && self.callers.are_local() {

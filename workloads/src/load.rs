@@ -55,20 +55,23 @@ pub struct Load {
     pub timeout: Duration,
     /// The number of keys, for `lin-kv`. If a test of programs does not set it, some seeds use 100 further keys. For
     /// `txn-list-append`, the most keys that are in use at a time.
-    #[schemars(range(max = 1_000))]
+    #[schemars(range(max = 1_000), extend("x-only-in" = ["lin-kv", "txn-list-append"]))]
     pub keys: u32,
     /// The time for which a client asks for the lock, for `lock`. It should be longer than a failover.
+    #[schemars(extend("x-only-in" = ["lock"]))]
     pub lease: Duration,
     /// For `set` and `broadcast`: if true, the run fails if a read has returned an element that was never acknowledged, and
     /// the final reads lack it. Otherwise the result has a note.
+    #[schemars(extend("x-only-in" = ["broadcast", "set"]))]
     pub fail_on_dirty_reads: bool,
     /// The isolation that the store promises, for `txn-list-append`.
+    #[schemars(extend("x-only-in" = ["txn-list-append"]))]
     pub model: IsolationModel,
     /// The most steps of a transaction, for `txn-list-append`.
-    #[schemars(range(max = 8), extend("x-size-in" = "txn-list-append"))]
+    #[schemars(range(max = 8), extend("x-size-in" = "txn-list-append", "x-only-in" = ["txn-list-append"]))]
     pub steps: u32,
     /// The most appends to one key, for `txn-list-append`. A new key then takes its place.
-    #[schemars(range(max = 1_000), extend("x-size-in" = "txn-list-append"))]
+    #[schemars(range(max = 1_000), extend("x-size-in" = "txn-list-append", "x-only-in" = ["txn-list-append"]))]
     pub appends: u32,
 }
 

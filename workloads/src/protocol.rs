@@ -69,6 +69,8 @@ pub enum Reply {
         steps: Vec<Step>,
         reads: Vec<Vec<u64>>,
     },
+    /// A further reply to `acquire`, at any later time. The client no longer relies on the lock.
+    LockLost,
 }
 
 /// Text that a node has printed. `Debug` prints it as it is, but on one line.
@@ -361,6 +363,7 @@ fn parse_reply(head: &ReplyBody<'_>, body: &str) -> Option<Reply> {
         "add_ok" => Reply::AddOk,
         "acquire_ok" => Reply::AcquireOk { token: Option::deserialize(&fields()?["token"]).ok()? },
         "release_ok" => Reply::ReleaseOk,
+        "lock_lost" => Reply::LockLost,
         "txn_ok" => {
             let (steps, reads) = parse_steps(&fields()?["txn"])?;
             Reply::TxnOk { steps, reads }

@@ -98,10 +98,12 @@ impl Network {
         if segments.len() > MAX_SEGMENTS {
             return Err(EINVAL.into());
         }
-        self.wire.tell(|| {
-            let link = Link::udp(route.from.port(), node, route.to.port());
-            Activity::Writes { link, position: 0, bytes: bytes.clone(), offered: length }
-        });
+        if !is_local_look_up(route) {
+            self.wire.tell(|| {
+                let link = Link::udp(route.from.port(), node, route.to.port());
+                Activity::Writes { link, position: 0, bytes: bytes.clone(), offered: length }
+            });
+        }
         for segment in segments {
             let datagram = Datagram { bytes: Bytes(segment.into()), class: sending.class };
             self.wire.outbox.push((node, Packet { route, content: Content::Udp(datagram) }));
@@ -153,6 +155,8 @@ impl Network {
         if flags & MSG_PEEK == 0 {
             udp.queue.pop_front();
             udp.used_bytes -= OVERHEAD_BYTES + length;
+        }
+        if flags & MSG_PEEK == 0 && !is_local_look_up(route) {
             self.wire.tell(|| {
                 let peer = self.hosts.node_at(route.from.ip()).unwrap_or(self.hosts.own);
                 let link = Link::udp(route.to.port(), peer, route.from.port());
@@ -173,4 +177,10 @@ impl Network {
             control: control::describe(&socket.options, route.to.ip(), datagram.class),
         })
     }
+}
+
+/// Returns true for a query to the node's own name server, or for its answer. These would fill the steps of a failure.
+fn is_local_look_up(route: Route) -> bool {
+    const DNS_PORT: u16 = 53;
+    [route.from, route.to].iter().any(|end| end.ip().is_loopback() && end.port() == DNS_PORT)
 }

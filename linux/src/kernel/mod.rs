@@ -64,7 +64,7 @@ pub(crate) struct Launch {
     pub(crate) environment: Vec<String>,
     /// For example `db-0`.
     pub(crate) host_name: String,
-    /// Further names for `/etc/hosts`.
+    /// Further host names of the nodes.
     pub(crate) further_names: Vec<(NodeId, String)>,
     /// The number of processors that the program is told about.
     pub(crate) processors: u8,
@@ -190,9 +190,7 @@ pub(crate) struct Kernel {
     pub(crate) missed_names: NodeSet,
     /// True if a process has become another user in this step.
     pub(crate) has_changed_user: bool,
-    /// True from the first read of `/etc/hosts` that has lacked a name.
-    has_changing_names: bool,
-    /// The socket of the name server, if it runs.
+    /// The socket of the name server, unless a program has taken its port.
     name_server: Option<c_int>,
     /// The true time of the present step.
     pub(crate) elapsed: Span,
@@ -271,7 +269,6 @@ impl Kernel {
             unknown_names: NodeSet::EMPTY,
             missed_names: NodeSet::EMPTY,
             has_changed_user: false,
-            has_changing_names: false,
             name_server: None,
             call_count: 0,
             crash_count: 0,
@@ -284,6 +281,7 @@ impl Kernel {
             _pinning: pinning,
         };
         kernel.set_time(now, wall);
+        kernel.start_name_server();
         // A crash may have left unsynced changes.
         kernel.plan_write_back();
         Ok(kernel)

@@ -78,9 +78,7 @@ impl Scheduler {
 impl Kernel {
     /// Handles the timers that are due, also those of the network, and runs the threads until all of them wait or their time is up.
     pub(crate) fn run(&mut self, ask_disk: AskDisk<'_>) {
-        if self.net.next_timer().is_some_and(|at| at <= self.net.now()) {
-            self.net.on_timer();
-        }
+        self.ring_network_timers();
         loop {
             self.follow_network();
             self.ring_alarms();
@@ -106,6 +104,18 @@ impl Kernel {
             if self.scheduler.runnable.is_empty() {
                 self.scheduler.end_busy_period();
             }
+        }
+    }
+
+    /// Does the work that goes on while all processes are stopped. Threads that it wakes get their turn in the next [`Self::run`].
+    pub(crate) fn run_network(&mut self) {
+        self.ring_network_timers();
+        self.follow_network();
+    }
+
+    fn ring_network_timers(&mut self) {
+        if self.net.next_timer().is_some_and(|at| at <= self.net.now()) {
+            self.net.on_timer();
         }
     }
 

@@ -1,8 +1,10 @@
 //! Makes a [`Simulation`] of real programs.
 
 use super::checks::commands::CommandCheck;
-use super::checks::lines::{ForbiddenLines, NEVER_PRINTS, UniqueRole, has_holder};
+use super::checks::lines::{ForbiddenLines, NEVER_PRINTS};
 use super::checks::operations::{Ledgers, lists_data};
+use super::checks::required_role::{RoleDuringFaults, has_holder};
+use super::checks::unique_role::UniqueRole;
 use super::description::commands::COMMANDS_KIND;
 use super::description::installation::{Config, Installation};
 use super::description::program::{Program, ProgramOfEachNode};
@@ -226,12 +228,17 @@ fn add_checks<M: RunsPrograms, F: Frontend<M>>(
     for role in &program.roles {
         let name = role.name;
         if role.is_unique && !simulation.has_property(UniqueRole::property(name).id) {
-            simulation = simulation.check(move || UniqueRole::new(name));
+            let overlap = role.overlap;
+            simulation = simulation.check(move || UniqueRole::new(name, overlap));
         }
         let id = format!("{REQUIRED_ROLE_PREFIX}{name}");
         if let Some(within) = role.required_within.filter(|_| !simulation.has_property(&id)) {
-            simulation =
-                simulation.eventually(&id, within, move |cluster| has_holder(cluster, name));
+            simulation = simulation.eventually(&id, within, move |healed| {
+                has_holder(healed.view(), name, healed.nodes().map(|(node, _)| node).collect())
+            });
+            simulation = simulation.with_check_of_full_recovery(&id, move |property| {
+                Box::new(RoleDuringFaults::new(property, name, within))
+            });
         }
     }
     for &name in &program.commands.names {

@@ -153,7 +153,9 @@ fn the_name_of_a_kind_stands_for_all_its_nodes() {
     Process::nodes(2, shell(script))
         .random_faults([])
         .line_invariant("the names resolve", (), |(), line| {
-            line.text() == "10.0.0.1 10.0.1.1 10.0.1.1 node-1 node n1"
+            // Only the node itself has further names in `/etc/hosts`.
+            let names = if line.node == NodeId(1) { "node-1 n1" } else { "n1" };
+            line.text() == format!("10.0.0.1 10.0.1.1 10.0.1.1 {names}")
         })
         .assert_holds(0..1);
 }

@@ -98,6 +98,11 @@ impl Judge {
         self.remarks.push(Remark::Untested(reason));
     }
 
+    /// Calls [`Report::suspect`] when the run ends without a failure.
+    pub fn suspect(&mut self, reason: String) {
+        self.remarks.push(Remark::Suspicion(reason));
+    }
+
     /// Marks an event on the timeline, such as a change of leader.
     pub fn highlight(&mut self, node: Option<NodeId>, kind: HighlightKind, description: String) {
         self.highlights.push((node, kind, description));

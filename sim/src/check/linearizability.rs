@@ -439,6 +439,10 @@ impl<M: Machine, S: CopyableObject + OperationDecoder<M>> Check<M> for Lineariza
         report.fail_on(self.end_history());
     }
 
+    fn judge_so_far(&mut self, _: View<'_, M>, report: &mut Report) {
+        report.fail_on(self.end_history());
+    }
+
     fn tallies(&self) -> Vec<PropertyCounts> {
         vec![self.counts.clone()]
     }

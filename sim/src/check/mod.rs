@@ -122,6 +122,13 @@ pub trait Check<M: Machine>: Send {
         None
     }
 
+    /// Called if a failure that the user already knows has ended the run. Reports each violation that the events so far show,
+    /// and that [`Check::finish`] would have reported. It must require nothing that could still have happened.
+    fn judge_so_far(&mut self, view: View<'_, M>, report: &mut Report) {
+        let _ = view;
+        report.fail_on(self.held_back().cloned());
+    }
+
     /// Returns additional counts.
     fn counts(&self) -> Vec<(&'static str, u64)> {
         Vec::new()
@@ -258,17 +265,23 @@ impl DerefMut for Failure {
     }
 }
 
+/// A search or a test of a check may go on after a failure, and report one at each event.
+const MAX_LATER_FAILURES: usize = 64;
+
 /// A finding of a check that is no failure.
 #[derive(Clone, Debug)]
 pub(crate) enum Remark {
     Note(String),
     Untested(String),
+    Suspicion(String),
 }
 
 /// Collects the findings of checks.
 #[derive(Debug, Default)]
 pub struct Report {
     pub(crate) failure: Option<Failure>,
+    /// The failures after the first one. They count if the user knows that one already.
+    pub(crate) later_failures: Vec<Failure>,
     /// A failure that counts only if the faults have not changed for a time, by default that of a recovery.
     pub(crate) failure_if_stable: Option<(Failure, Option<Span>)>,
     pub(crate) highlights: Vec<(Option<NodeId>, HighlightKind, String)>,
@@ -294,8 +307,10 @@ impl Report {
         self.has_findings = true;
         if self.excused.contains(&failure.property.id) {
             self.waived_properties.push(failure.property.id);
-        } else {
-            self.failure.get_or_insert(failure);
+        } else if self.failure.is_none() {
+            self.failure = Some(failure);
+        } else if self.later_failures.len() < MAX_LATER_FAILURES {
+            self.later_failures.push(failure);
         }
     }
 
@@ -340,6 +355,12 @@ impl Report {
     /// pass, and then shows the reason like a [note](Self::note).
     pub fn untested(&mut self, reason: String) {
         self.remarks.push(Remark::Untested(reason));
+    }
+
+    /// Makes the run inconclusive, because it looks like a failure that the check cannot prove. Unlike the reason of
+    /// [`Self::untested`], that is no matter of chance, so one such run keeps a range of seeds from passing.
+    pub fn suspect(&mut self, reason: String) {
+        self.remarks.push(Remark::Suspicion(reason));
     }
 
     /// Returns the first failure, if there is one.

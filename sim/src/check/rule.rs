@@ -58,6 +58,9 @@ pub trait CheckRule<M: Machine>: Send + Sized + 'static {
     /// See [`Check::finish`].
     fn finish(&mut self, _view: View<'_, M>, _judge: &mut Judge) {}
 
+    /// See [`Check::judge_so_far`]. The failures that the rule has held back are reported anyway.
+    fn judge_so_far(&mut self, _view: View<'_, M>, _judge: &mut Judge) {}
+
     /// See [`Check::settled`].
     fn settled(&self) -> bool {
         true
@@ -139,6 +142,15 @@ impl<M: Machine, R: CheckRule<M>> Check<M> for RuleCheck<M, R> {
         self.rule.finish(view, &mut self.judge);
         self.judge.pass_on(report);
         report.remarks.append(&mut self.judge.remarks);
+        for failure in self.judge.held_back.drain(..) {
+            report.fail(failure);
+        }
+    }
+
+    fn judge_so_far(&mut self, view: View<'_, M>, report: &mut Report) {
+        self.judge.now = view.now();
+        self.rule.judge_so_far(view, &mut self.judge);
+        self.judge.pass_on(report);
         for failure in self.judge.held_back.drain(..) {
             report.fail(failure);
         }

@@ -127,6 +127,10 @@ impl<M: Machine, S: CopyableObject + OperationDecoder<M>> Check<M> for StrictLin
         report.fail_on(self.record_judgement(judged));
     }
 
+    fn judge_so_far(&mut self, view: View<'_, M>, report: &mut Report) {
+        self.finish(view, report);
+    }
+
     fn finish(&mut self, _: View<'_, M>, report: &mut Report) {
         let judged = self.checker.finish();
         report.fail_on(self.record_judgement(judged));

@@ -135,8 +135,14 @@ impl<M: Machine> Cluster<M> {
             let Some(due) = self.wait_for_turn(process_index, delivery, scheduler) else { return };
             delivery = due;
         }
+        let is_packet = matches!(delivery.input, Input::Message { .. }) && delivery.life.is_none();
+        let is_for_kernel = is_packet && self.runs_only_kernel(process_index);
         let process = &mut self.processes[process_index];
         if let Some(&fault) = process.faults_keeping_paused.front() {
+            if is_for_kernel {
+                self.record_fault_effect(fault);
+                return self.deliver(process_index, delivery, scheduler);
+            }
             // Disk results and timers are kept however long the pause lasts, because they arrive only once.
             if delivery.is_from_network() && process.backlog.len() >= BACKLOG_LIMIT {
                 return self.drop_delivery(process_index, &delivery, DropCause::Backlog, scheduler);
@@ -214,14 +220,18 @@ impl<M: Machine> Cluster<M> {
         timer_index: usize,
         scheduler: &mut impl Scheduler<M>,
     ) {
-        let process = &mut self.processes[process_index];
+        let process = &self.processes[process_index];
         if !process.is_up {
             return;
         }
         if let Some(&fault) = process.faults_keeping_paused.front() {
-            process.backlog.push_back(QueuedInput::Timer(timer_index));
-            return self.record_fault_effect(fault);
+            self.record_fault_effect(fault);
+            if !self.runs_only_kernel(process_index) {
+                let backlog = &mut self.processes[process_index].backlog;
+                return backlog.push_back(QueuedInput::Timer(timer_index));
+            }
         }
+        let process = &mut self.processes[process_index];
         let known_timer = process.timers.get_mut(timer_index).filter(|known| known.is_armed);
         let Some(known_timer) = known_timer else { return };
         known_timer.is_armed = false;

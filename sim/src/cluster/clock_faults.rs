@@ -188,6 +188,12 @@ impl<M: Machine> Cluster<M> {
     ) {
         self.nodes[node.index()].clocks.clock.change(scheduler.now(), change);
         scheduler.see(self, &Event::ClockChanged { node, change });
+        if matches!(change, ClockChange::Step(_)) {
+            // A thread may sleep until a time of the wall clock.
+            for process_index in self.processes_of(node) {
+                self.wake_program(process_index, scheduler);
+            }
+        }
     }
 
     /// Moves the watchdog's expiry from the clock `old` to the clock `new`. Returns true if the watchdog was set.

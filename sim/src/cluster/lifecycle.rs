@@ -338,6 +338,7 @@ impl<M: Machine> Cluster<M> {
                 None => break,
             }
         }
+        self.wake_program(process_index, scheduler);
     }
 
     /// Returns true if a fault has reached its seam or a node has lost power, and the run has not handled that yet.

@@ -26,6 +26,8 @@ pub(crate) struct Process<M: Machine> {
     /// The faults that keep the process down, and those that keep it paused.
     pub(super) faults_keeping_down: BTreeSet<u32>,
     pub(super) faults_keeping_paused: VecDeque<u32>,
+    /// True if its machine also simulates the kernel of the node, which has work of its own while the process is paused.
+    pub(super) includes_kernel: bool,
     /// True if a fault has sent `SIGTERM` to the present life.
     pub(crate) is_asked_to_stop: bool,
     /// The node to which the present life of its program has last sent data.
@@ -59,6 +61,7 @@ impl<M: Machine> Process<M> {
             should_run: runs_from_start,
             faults_keeping_down: BTreeSet::new(),
             faults_keeping_paused: VecDeque::new(),
+            includes_kernel: false,
             is_asked_to_stop: false,
             last_receiver: None,
             remaining_effects: VecDeque::new(),

@@ -2,7 +2,7 @@
 
 use super::event::Event;
 use super::{Cluster, Delivery, ProcessorTime, ProgramOutputs, Scheduler, TraceMark};
-use interregnum_core::{DiskImage, DiskPlace, Input, Machine, NodeId, NodeSet, Span};
+use interregnum_core::{DiskImage, DiskPlace, Input, Machine, NodeId, NodeSet, Span, Window};
 use interregnum_files::{Loss, Record};
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -142,6 +142,35 @@ impl NodeCommand {
 }
 
 impl<M: Machine> Cluster<M> {
+    pub(crate) fn set_program_nodes(&mut self, nodes: NodeSet) {
+        self.program_nodes = nodes;
+        for process in &mut self.processes {
+            process.includes_kernel = nodes.contains(process.id.node);
+        }
+    }
+
+    /// Returns true if a real program is paused as by `SIGSTOP`, so that its kernel still gets packets and timers. Otherwise a
+    /// pause stops the whole computer. One in the middle of a step must do so, because the kernel would send the rest of
+    /// that step again.
+    pub(super) fn runs_only_kernel(&self, process_index: usize) -> bool {
+        let process = &self.processes[process_index];
+        process.is_paused()
+            && process.includes_kernel
+            && process.remaining_effects.is_empty()
+            && self.suspending_faults(process.id.node).next().is_none()
+    }
+
+    /// Lets the timer of a real program fire now, so that its kernel looks at its threads. Other processes are left alone.
+    pub(super) fn wake_program(&mut self, process_index: usize, scheduler: &mut impl Scheduler<M>) {
+        let process = &mut self.processes[process_index];
+        if process.includes_kernel
+            && let Some(timer) = process.timers.first_mut()
+        {
+            timer.is_armed = true;
+            scheduler.schedule_timer(process_index, 0, Window::exactly(Span::ZERO));
+        }
+    }
+
     /// Delivers the message of a fault to the present life of a process.
     pub(crate) fn send_from_fault(
         &mut self,

@@ -102,6 +102,7 @@ impl<M: Machine, D: Scheduler<M>> Host<M> for StepHost<'_, M, D> {
             preview.address_changes = self.cluster.network.address_changes;
             preview.is_cut_off = self.cluster.network.is_cut_off(node, preview.nodes);
             preview.has_disk_faults = self.scheduler.has_disk_faults();
+            preview.is_paused = self.cluster.processes[self.process_index].is_paused();
             preview.thread_rests = self.scheduler.thread_rests(node);
             preview.lacks_descriptors =
                 self.scheduler.foresees_fault(SocketFault::NoDescriptors.class(), [node, node]);

@@ -12,7 +12,7 @@ mod system_scenario;
 #[cfg(test)]
 mod tests;
 mod validation;
-mod warnings;
+pub(crate) mod warnings;
 
 pub use crate::scenario::{MAX_FAULTS, MAX_FILE_BYTES};
 use crate::system::profile::Profile;

@@ -362,6 +362,10 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
             let mistake = Mistake::new("workload.clients", "this field has no effect on programs");
             warnings.push(mistake.with_help("set `client.count` in the file of `--programs`"));
         }
+        if self.scenario.workload.contains_key("name") {
+            let schema = schemars::schema_for!(S::Load).to_value();
+            warnings.extend(warnings::foreign_fields(&self.scenario, &schema));
+        }
         let lists_probes = self.system.probes(&self.setup()).is_some();
         warnings.extend(warnings::idle_limits(&self.scenario, lists_probes));
         let roles = self.system.target_words();

@@ -7,6 +7,7 @@ use crate::scenario::{
     path_step,
 };
 use crate::system::profile::PROGRAMS_SYSTEM;
+use serde_json::Value;
 use std::collections::BTreeMap;
 
 /// Warns about clock errors that exceed what the system assumes, if properties that depend on clocks are judged.
@@ -209,6 +210,26 @@ pub(super) fn forgotten_links(scenario: &Scenario) -> Vec<Mistake> {
         );
     }
     warnings
+}
+
+/// Warns about the fields of `workload` that belong to other workloads than the one that it names.
+pub(super) fn foreign_fields(scenario: &Scenario, workload_schema: &Value) -> Vec<Mistake> {
+    let mut warnings = Vec::new();
+    for name in scenario.workload.keys() {
+        if is_of_other_workloads(&workload_schema["properties"][name], scenario) {
+            let message =
+                format!("`{name}` has no effect on the workload {}", scenario.workload["name"]);
+            let mistake = Mistake::new(format!("workload{}", path_step(name)), message);
+            warnings.push(mistake.with_help("leave it out"));
+        }
+    }
+    warnings
+}
+
+/// Takes the schema of a field. Its keyword `x-only-in` lists the workloads that read it.
+pub(crate) fn is_of_other_workloads(field: &Value, scenario: &Scenario) -> bool {
+    let Some(name) = scenario.workload.get("name") else { return false };
+    field["x-only-in"].as_array().is_some_and(|readers| !readers.contains(name))
 }
 
 /// Warns about limits that may be unable to fail.

@@ -19,7 +19,7 @@ use crate::cluster::event::Event;
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::cluster::{DelaySelector, Scheduler as _};
 use crate::run::timeline::ScheduledEvent;
-use crate::scenario::{CalmPhase, Ratio};
+use crate::scenario::{AnyKind, CalmPhase, Ratio};
 use crate::system::{SufficientSets, System};
 use interregnum_core::{NodeId, NodeSet, Span};
 
@@ -250,7 +250,7 @@ impl RunView<'_> {
 
     /// Chooses the links that are cut in the calm phase. Heals the links between the healed nodes, or only those of the
     /// hub if there is one. Other links that are cut stay cut. If a fault has begun, cuts a random share of the
-    /// remaining links too.
+    /// remaining links too, except those of nodes that are spared from partitions.
     ///
     /// Each pair of nodes uses one random number, even if its link is healed. So the choice for one link does not
     /// depend on which nodes are healed.
@@ -266,6 +266,12 @@ impl RunView<'_> {
         let had_faults = self.had_faults();
         // `add_calm_fault` adds the new cuts to the plan, as its last fault.
         let calm_fault_index = self.next_fault_index();
+        let mut spared = NodeSet::EMPTY;
+        for kind in self.system.node_kinds() {
+            if kind.spared_from.contains(&AnyKind::Partition) {
+                spared = spared.union(kind.nodes);
+            }
+        }
         let mut still_cut = Vec::new();
         let mut newly_cut = Vec::new();
         for from in all_nodes.iter() {
@@ -274,7 +280,8 @@ impl RunView<'_> {
                 let is_healed = healed.contains(from)
                     && healed.contains(to)
                     && hub.is_none_or(|hub| from == hub || to == hub);
-                let is_chosen = rng.chance(ratio) && had_faults;
+                let is_spared = spared.contains(from) || spared.contains(to);
+                let is_chosen = rng.chance(ratio) && had_faults && !is_spared;
                 match self.network.cutting_fault(from, to) {
                     _ if is_healed => {}
                     Some(fault) => still_cut.push((fault, set_of(from), set_of(to))),

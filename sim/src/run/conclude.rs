@@ -5,6 +5,7 @@ use super::calm_phase::CalmObstacle;
 use super::faults::FaultState;
 use super::faults::fault_report::FaultReport;
 use super::faults::targets::ResolvedTarget;
+use super::known_failures::{KnownFailures, describe_known};
 use super::leader_counts::{Periods, count_leaders};
 use super::observers::Observations;
 use super::plan::unusable_kinds;
@@ -18,7 +19,6 @@ use crate::cluster::clock::TrueTime;
 use crate::run::outcome::{Caveat, Observed, Outcome, PropertyOutcome, Violation};
 use crate::run::traced::TracedFault;
 use crate::scenario::{ChaosKind, ExpectedResult, Members, Mistake, join_mistakes};
-use crate::system::NodeKind;
 use crate::system::{EndOfClaims, System};
 use interregnum_core::{FingerprintHasher, Machine, Span};
 use std::collections::BTreeMap;
@@ -28,16 +28,8 @@ impl<S: System> Run<'_, S> {
     /// Ends the trace and the observation of the run, and returns its results.
     pub(super) fn outcome(mut self, observed: Observed) -> Outcome {
         let mut observed = self.with_held_back(observed);
-        let (mut known_failures, mut known) = self.match_known_failures();
-        let observers = &mut self.timeline.observers;
-        // A known failure must not hide an earlier one, which a check has held back.
-        if known.is_some()
-            && let Some(earlier) = observers.checks.iter().find_map(|check| check.held_back())
-            && let Some((failure, _)) = &mut observers.failure
-        {
-            *failure = earlier.clone();
-            (known_failures, known) = self.match_known_failures();
-        }
+        let KnownFailures { patterns: known_failures, violation: known } =
+            self.look_past_known_failure(&mut observed);
         if let Some(Violation { invariant: property, .. }) = &known {
             observed = Observed::Inconclusive(Untested::KnownFailure { property }.to_string());
         }
@@ -72,49 +64,12 @@ impl<S: System> Run<'_, S> {
         outcome
     }
 
-    /// Returns the user's patterns, each with true if it matches, and the failure if that is known.
-    fn match_known_failures(&self) -> (Vec<(String, bool)>, Option<Violation>) {
-        let failure = self.timeline.observers.failure.clone();
-        let violation = failure.map(|(failure, at)| describe_violation(failure, at, 0));
-        let message = violation.as_ref().map(|it| message_of(it, &self.sentence_of(it)));
-        let patterns = self.programs.match_known_failures(message.as_deref());
-        let known = violation.filter(|_| patterns.iter().any(|(_, is_matched)| *is_matched));
-        (patterns, known)
-    }
-
-    /// Returns the sentence of a failure with the names that reports give to the nodes.
-    fn sentence_of(&self, violation: &Violation) -> String {
-        let hosts = BTreeMap::from_iter(NodeKind::host_names(&self.view().system.node_kinds()));
-        violation.describe(&|node| hosts.get(&node).cloned().unwrap_or_else(|| node.to_string()))
-    }
-
     /// Returns the result of a run. A limit that ends it early does not hide a failure that was held back.
     fn with_held_back(&mut self, observed: Observed) -> Observed {
         let Observed::Inconclusive(_) = observed else { return observed };
         self.timeline.observers.release_held_back();
         if self.timeline.observers.failure.is_some() { Observed::Violated } else { observed }
     }
-}
-
-/// Returns the text that a pattern of known failures sees. An earlier line of a program says nothing about its failure.
-fn message_of(violation: &Violation, sentence: &str) -> String {
-    let mut message = format!("{}: {sentence}", violation.invariant);
-    for line in violation.last_lines() {
-        if let Some((at, _, text)) = line.parts()
-            && (at + Span::secs(1)).as_nanos() >= violation.at_ns
-        {
-            message += &format!("\n{text}");
-        }
-    }
-    message
-}
-
-/// The note shows if a pattern has matched more than the user wanted. It has no numbers, so that similar notes count as one.
-fn describe_known(sentence: &str) -> String {
-    let sentence = sentence.split("; ").next().unwrap_or_default();
-    let words =
-        sentence.split(' ').map(|word| if word.starts_with(char::is_numeric) { "…" } else { word });
-    format!("this failure is known: {}", Vec::from_iter(words).join(" "))
 }
 
 impl RunView<'_> {
@@ -304,7 +259,12 @@ impl RunView<'_> {
         }
         let untested = parts.into_iter().filter(|(_, is_untested)| *is_untested);
         let untested = untested.map(|(part, _)| part.caveat());
-        untested.chain(self.idle_changes()).collect()
+        let mut caveats = Vec::from_iter(untested.chain(self.idle_changes()));
+        if counts.get(DEVIATIONS) > Some(&0) {
+            let what = "the planted bug has acted, but no check has caught it".to_owned();
+            caveats.push(Caveat { at_ns: 0, what, ends_claims: false, kinds: Vec::new() });
+        }
+        caveats
     }
 
     fn periods(&self) -> Periods {
@@ -402,7 +362,10 @@ fn caveats_of_checks(remarks: &[Remark], observed: &Observed) -> Vec<Caveat> {
             Remark::Untested(reason) if *observed == Observed::Held => {
                 Untested::Check { reason }.caveat()
             }
-            Remark::Untested(_) => continue,
+            Remark::Suspicion(reason) if *observed == Observed::Held => {
+                Untested::Suspicion { reason }.caveat()
+            }
+            Remark::Untested(_) | Remark::Suspicion(_) => continue,
         };
         // A summary counts each caveat as one run.
         if !caveats.contains(&caveat) {

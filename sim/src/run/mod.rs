@@ -10,7 +10,7 @@
 //! | `operator` | changes the members |
 //! | `calm_phase` | ends the faults and heals enough nodes, so that liveness can be judged |
 //! | `observers`, `service`, `latency`, `highlights`, `chronicle`, `trace`, `activities` | observe the events |
-//! | `conclude`, `leader_counts`, `outcome` | make the outcome |
+//! | `conclude`, `known_failures`, `leader_counts`, `outcome` | make the outcome |
 //! | `verdict` | judges the outcome |
 //! | `traced`, `stored_text` | hold the facts of a trace, and read facts from stored results |
 //! | `monitor`, `panics` | let callers cancel runs, and describe panics |
@@ -25,6 +25,7 @@ pub(crate) mod conclude;
 pub(crate) mod configured_system;
 pub(crate) mod faults;
 mod highlights;
+mod known_failures;
 pub mod latency;
 mod leader_counts;
 #[doc(hidden)]
@@ -243,7 +244,7 @@ fn equip<S: System>(
     cluster.set_record_kind(S::record_kind);
     if let Some(outputs) = system.program_outputs() {
         cluster.program_outputs = outputs;
-        cluster.program_nodes = system.program_nodes(setup);
+        cluster.set_program_nodes(system.program_nodes(setup));
     }
     cluster.seam_of_fact = programs_of(system).seams_of_facts();
     cluster.readiness = system.readiness(setup);
@@ -605,12 +606,15 @@ impl<'r, S: System> Run<'r, S> {
         else {
             return;
         };
+        if recovery.is_stated && !self.system.needs_clients() {
+            return;
+        }
         let Some(measured) = observers.service.aftermath() else {
             // Most runs with random faults are too short for a comparison, so only listed ones get the note.
             if recovery.is_stated && scenario.chaos.is_none() && !scenario.faults.is_empty() {
                 observers.report.note(format!(
                     "the run was not compared with a fresh cluster; that needs more than {} without faults before the calm \
-                     phase, and no lost data",
+                     phase, so make `duration` longer; a run that loses data is never compared",
                     recovery.within
                 ));
             }

@@ -473,7 +473,7 @@ impl<'r, M: Machine> Observers<'r, M> {
         }
     }
 
-    /// Moves the findings of the checks to the results of the run. Only the first failure is kept.
+    /// Moves the findings of the checks to the results of the run. The first failure ends it.
     fn collect_report(&mut self, now: TrueTime) {
         for property in self.report.waived_properties.drain(..) {
             self.waived_failures.entry(property).or_insert(now);
@@ -491,9 +491,27 @@ impl<'r, M: Machine> Observers<'r, M> {
             }
             self.highlights.keep(highlight);
         }
-        if let Some(failure) = self.report.failure.take() {
-            self.failure.get_or_insert((failure, now));
+        match self.report.failure.take() {
+            Some(failure) if self.failure.is_some() => self.report.later_failures.push(failure),
+            Some(failure) => self.failure = Some((failure, now)),
+            None => {}
         }
+    }
+
+    /// Returns all that the checks can hold against a run that has failed, besides that failure.
+    pub(super) fn further_failures(&mut self, cluster: &Cluster<M>, now: TrueTime) -> Vec<Failure> {
+        for check in &mut self.checks {
+            let view = View::new(cluster, now);
+            let _time = PropertyTime::begin(NodeId(0), view);
+            check.judge_so_far(view, &mut self.report);
+        }
+        self.collect_report(now);
+        take(&mut self.report.later_failures)
+    }
+
+    pub(super) fn replace_failure(&mut self, failure: Failure, now: TrueTime) {
+        self.failure = Some((failure, now));
+        self.failure_event = None;
     }
 
     /// Ends the measurements at the time `now`, and takes all results.

@@ -171,6 +171,7 @@ const ENDED_BY_KNOWN_FAILURE: &str = "a known failure has ended the run, in the 
 #[doc(hidden)]
 pub const KNOWN_FAILURE: &str = "known failure: ";
 const TESTED_TOO_LITTLE: &str = "too little was tested: ";
+const SUSPECTED: &str = "the system may be at fault: ";
 /// The reason for a fault without an effect whose time never came.
 pub(super) const AFTER_THE_END: &str = "it was due after the end of the run";
 pub(super) const IN_BREAK: &str =
@@ -182,6 +183,7 @@ pub(super) enum Untested<'t> {
     PlantedBug,
     RandomFaults,
     Check { reason: &'t str },
+    Suspicion { reason: &'t str },
     KnownFailure { property: &'t str },
     Fault { index: usize, reason: &'t str },
     Change { field: &'t str, reason: &'t str },
@@ -194,6 +196,7 @@ impl fmt::Display for Untested<'_> {
             Self::PlantedBug => f.write_str(BUG_NEVER_ACTED),
             Self::RandomFaults => f.write_str(NO_RANDOM_FAULT),
             Self::Check { reason } => write!(f, "{TESTED_TOO_LITTLE}{reason}"),
+            Self::Suspicion { reason } => write!(f, "{SUSPECTED}{reason}"),
             Self::KnownFailure { property } => write!(f, "{ENDED_BY_KNOWN_FAILURE}`{property}`"),
             Self::Fault { index, reason } => write!(f, "fault {index} had no effect: {reason}"),
             Self::Change { field, reason } => {
@@ -219,6 +222,8 @@ impl<'t> Untested<'t> {
             Self::RandomFaults
         } else if let Some(reason) = text.strip_prefix(TESTED_TOO_LITTLE) {
             Self::Check { reason }
+        } else if let Some(reason) = text.strip_prefix(SUSPECTED) {
+            Self::Suspicion { reason }
         } else if let Some(quoted) = text.strip_prefix(ENDED_BY_KNOWN_FAILURE) {
             Self::KnownFailure { property: quoted.strip_prefix('`')?.strip_suffix('`')? }
         } else if let Some((index, reason)) = parts("fault ", " had no effect: ") {
@@ -438,7 +443,7 @@ mod tests {
             use {TimeLineRow as Row, Untested::*};
             let reason = &*reason;
             let index = node.into();
-            for part in [PlantedBug, RandomFaults, KnownFailure { property: reason }, Fault { index, reason }, Change { field: &name, reason }, Limit { count: &name, reason }] {
+            for part in [PlantedBug, RandomFaults, Suspicion { reason }, KnownFailure { property: reason }, Fault { index, reason }, Change { field: &name, reason }, Limit { count: &name, reason }] {
                 let caveat = part.caveat();
                 prop_assert_eq!(Untested::read(&caveat.what), Some(part));
             }

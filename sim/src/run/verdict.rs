@@ -215,7 +215,9 @@ fn judge_coverage(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgem
         judgement.add(Verdict::Inconclusive, unread.clone());
     }
     for part in outcome.untested() {
-        if part.is_by_chance() || matches!(part, Untested::Change { .. }) {
+        if part.is_by_chance()
+            || matches!(part, Untested::Change { .. } | Untested::Suspicion { .. })
+        {
             judgement.add(Verdict::Inconclusive, part.to_string());
         }
     }

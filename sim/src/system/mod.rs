@@ -25,7 +25,7 @@ mod tuning;
 pub(crate) mod workload;
 
 pub use crate::check::SufficientSets;
-use crate::check::{BugExemption, Check, PlantedBug, Property, PropertyKind, View};
+use crate::check::{BugExemption, Check, Failure, PlantedBug, Property, PropertyKind, View};
 use crate::cluster::event::Event;
 use crate::cluster::{
     ConnectionNews, Deployment, OperatingSystem, ProgramOutputs, Readiness, RealPrograms,
@@ -198,6 +198,12 @@ pub trait System: Send + Sync + 'static {
     /// swarm then aim faults at a period of slowness, and some end with a quiet period and one further failover.
     fn recovers_fully(&self, setup: &Setup<'_, Self>) -> Option<FullRecovery> {
         None
+    }
+
+    /// Returns true if the user knows this failure already. A run then reports another one instead, if it has seen one.
+    #[doc(hidden)]
+    fn is_known_failure(&self, failure: &Failure) -> bool {
+        false
     }
 
     /// Returns true if this timer stands for a computation, which takes longer on a `slow` node.

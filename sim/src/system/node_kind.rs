@@ -61,10 +61,9 @@ impl NodeKind {
         SufficientSets { among: self.nodes, at_least: self.needed, hub: false }
     }
 
-    /// A named kind of fault also counts as its carrier, so a node that never pauses gets no rests either.
     pub(crate) fn is_spared_from(&self, fault: &Fault) -> bool {
-        let kinds = [fault.named_kind().map(AnyKind::from), fault.chaos_kind().map(AnyKind::from)];
-        kinds.iter().flatten().any(|kind| self.spared_from.contains(kind))
+        let kind = fault.named_kind().map(AnyKind::from).or(fault.chaos_kind().map(AnyKind::from));
+        kind.is_some_and(|kind| self.spared_from.contains(&kind) || self.is_spared_from_all())
     }
 
     /// Returns true if no random fault hits the nodes.

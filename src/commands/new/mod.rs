@@ -164,6 +164,12 @@ const MARIADB: Example = Example {
     workload: None,
 };
 
+const ELECTION: Example = Example {
+    files: files_in!("examples/programs/election/": "README.md", "programs.json", "candidate.py", "store.py", "start-redis"),
+    packages: "python3-redis redis-server",
+    workload: None,
+};
+
 /// Advice for crates that depend on a folder of this computer.
 const LOCAL_SOURCE_NOTE: &str = "it needs the source of Interregnum on this computer; for a crate that builds anywhere, \
      add --source and the URL of a git repository\n";
@@ -189,6 +195,7 @@ pub(crate) fn create_project(program: &Program, args: &NewArgs, io: &mut Io) -> 
         Template::Backend => copy_example(&BACKEND, args, io),
         Template::Postgres => copy_example(&POSTGRES, args, io),
         Template::Mariadb => copy_example(&MARIADB, args, io),
+        Template::Election => copy_example(&ELECTION, args, io),
         Template::Nats => copy_example(&NATS, args, io),
     }
 }

@@ -59,6 +59,8 @@ impl Machine for Replica {
                 cx.probe(if view == 1 { "first-view" } else { "later-view" })
             }
             Input::Call { call: Request::Write, .. } if is_recovering => self.ignored_writes += 1,
+            Input::Call { call: Request::Write, .. }
+                if cx.life().0 > 1 && cx.has_bug("read-only") => {}
             Input::Call { id, .. } => {
                 let is_in_outage = is_recovering && self.ignored_writes >= 2;
                 let is_stale = is_in_outage && cx.has_bug("stale-during-outage");
@@ -109,6 +111,30 @@ fn only_a_client_that_gives_up_its_write_sees_a_stale_read_during_an_outage() {
     };
     test().reads(|request| *request == Request::Read).assert_holds(0..60);
     failure(test(), 0..60, &["stale-during-outage` never acted"]);
+}
+
+#[test]
+fn a_cluster_that_serves_only_reads_has_not_recovered_fully() {
+    let test = || {
+        Simulation::<Replica>::new(1, |_, nodes| Config {
+            nodes,
+            timeout: Span::millis(100),
+            view: 1,
+        })
+        .clients(2, |turn| if turn.client == 0 { Request::Write } else { Request::Read })
+        .reply_invariant("replies are right", (), |(), _, is_right| *is_right)
+        .recovers_fully(Span::secs(10))
+    };
+    let verdict = |test: Simulation<Replica>, mutant: Option<&str>| {
+        let crash = json!({ "at": "1s", "for": "10ms", "crash": { "target": "all" } });
+        let file = json!({ "duration": "2s", "faults": [crash], "mutant": mutant });
+        load(test.planted_bugs(["read-only"]), file).unwrap().prepared.run(1).violation
+    };
+    let with_reads = || test().reads(|request| *request == Request::Read);
+    assert!(verdict(with_reads(), None).is_none());
+    assert!(verdict(test(), Some("replica/read-only")).is_none());
+    let violation = verdict(with_reads(), Some("replica/read-only")).unwrap();
+    assert!(violation.what.starts_with("only reads were served for 10s"), "{violation:?}");
 }
 
 #[test]

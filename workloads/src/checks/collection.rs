@@ -455,7 +455,7 @@ impl<C: Collection> Elements<C> {
                 judge.note(format!("{node} gave no complete read after the faults"));
             }
             LastRead::Incomplete => {
-                judge.untested(format!(
+                judge.suspect(format!(
                     "the last read from {node} was incomplete, but does not prove a loss"
                 ));
             }

@@ -251,10 +251,13 @@ impl Coverage {
         let Some((&group, count)) = worst else { return };
         let is_beyond_chance =
             count * self.result_count >= EXPECTED_RESULTS * self.request_count.max(1);
-        if is_beyond_chance && !self.is_excused(group, calm) {
+        if !is_beyond_chance || self.is_excused(group, calm) {
+            judge.note(group.describe_lack());
+        } else if matches!(group, Group::Updates(_)) {
+            // A lock need not be fair, so one client may lose each race for it.
             judge.untested(group.describe_lack());
         } else {
-            judge.note(group.describe_lack());
+            judge.suspect(group.describe_lack());
         }
     }
 }
@@ -299,7 +302,7 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Coverage {
         let Some(calm) = self.calm else { return };
         if !self.has_enough_results() {
             let count = self.max_requests_per_result;
-            judge.untested(format!(
+            judge.suspect(format!(
                 "after the faults, fewer than one request in {count} had a result"
             ));
         }

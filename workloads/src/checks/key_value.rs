@@ -68,6 +68,10 @@ impl<M: Machine<Call = Request, Reply = Reply>> Check<M> for KeyValue {
         self.pass_on(&of_check, report);
     }
 
+    fn judge_so_far(&mut self, view: View<'_, M>, report: &mut Report) {
+        self.finish(view, report);
+    }
+
     fn finish(&mut self, view: View<'_, M>, report: &mut Report) {
         let mut of_check = Report::default();
         self.check.finish(view, &mut of_check);

@@ -1,9 +1,10 @@
 //! The checks of the workload `lock`.
 //!
-//! A client holds the lock from `acquire_ok` until it asks to release it, or its program stops, or most of its lease has passed.
-//! The lease counts from the request, because the service may have begun it at any time after that.
+//! A client holds the lock from `acquire_ok` until it asks to release it, or reports its loss, or its program stops, or most of
+//! its lease has passed. The lease counts from the request, because the service may have begun it at any time after that.
 
 use super::OpenRequests;
+use super::pauses::Pauses;
 use crate::load::Callers;
 use crate::protocol::{Reply, Request};
 use interregnum_sim::check::{EventName, LanePeriod, RoleLane};
@@ -13,8 +14,8 @@ use std::collections::btree_map::{BTreeMap, Entry};
 pub(super) const EXCLUSIVE: Property = Property::invariant(
     "W12",
     "a lock has one holder at a time",
-    "no two clients hold the lock at the same time; each holds it from `acquire_ok` until it asks to release it, stops, or \
-     90 % of its lease have passed since it asked",
+    "no two clients hold the lock at the same time; each holds it from `acquire_ok` until it asks to release it, reports \
+     `lock_lost`, stops, or 90 % of its lease have passed since it asked",
 );
 pub(super) const FENCED: Property = Property::invariant(
     "W13",
@@ -34,6 +35,9 @@ pub(super) struct Holders {
     holds: Vec<Hold>,
     /// The first two holds that overlapped. The failure waits until one of them ends, so that the time line shows both.
     overlap: Option<[Hold; 2]>,
+    /// The overlaps whose first holder was held up by a pause. It can still undo them with `lock_lost`.
+    doubtful_overlaps: Vec<[Hold; 2]>,
+    pauses: Pauses,
     highest_token: Option<Token>,
     lane: RoleLane,
     /// The names of the two holders of the failure.
@@ -58,6 +62,8 @@ struct Attempt {
 
 #[derive(Clone)]
 struct Hold {
+    /// That of the `acquire`.
+    id: CallId,
     client: Client,
     name: String,
     /// The node that was asked.
@@ -80,6 +86,8 @@ impl Holders {
             attempts: BTreeMap::new(),
             holds: Vec::new(),
             overlap: None,
+            doubtful_overlaps: Vec::new(),
+            pauses: Pauses::default(),
             highest_token: None,
             lane: RoleLane::new("lock", VERB),
             rivals: Vec::new(),
@@ -102,17 +110,22 @@ impl Holders {
         self.was_contended |= is_contended;
         judge.exercised_if(&EXCLUSIVE, is_contended);
         let Reply::AcquireOk { token } = *reply else { return };
-        let Attempt { node, expires_at, token_to_exceed, .. } = attempt;
+        let Attempt { id, node, expires_at, token_to_exceed, .. } = attempt;
         let name = match self.callers {
             Callers::AnyOf(_) => format!("client {}", client.0),
             Callers::Local(_) => node.to_string(),
         };
         let hold =
-            Hold { client, name, node, since: judge.now(), expires_at, acknowledgement: event };
+            Hold { id, client, name, node, since: judge.now(), expires_at, acknowledgement: event };
         // A reply after the end of the lease gives no hold, but its token counts.
         if expires_at > judge.now() {
-            if let (Some(earlier), None) = (self.holds.first(), &self.overlap) {
-                self.overlap = Some([earlier.clone(), hold.clone()]);
+            for earlier in &self.holds {
+                let both = [earlier.clone(), hold.clone()];
+                if self.pauses.hold_up(earlier.node, judge.now()) {
+                    self.doubtful_overlaps.push(both);
+                } else {
+                    self.overlap.get_or_insert(both);
+                }
             }
             let first_holder = *self.first_holder.get_or_insert(client);
             self.has_changed_hands |= client != first_holder;
@@ -163,17 +176,34 @@ impl Holders {
         }
     }
 
+    /// Reports the first doubtful overlap whose paused holder has had its time to report a loss.
+    fn judge_doubtful_overlaps(&mut self, judge: &mut Judge) {
+        let is_due = |[first, _]: &[Hold; 2]| !self.pauses.hold_up(first.node, judge.now());
+        let Some(index) = self.doubtful_overlaps.iter().position(is_due) else { return };
+        let [first, second] = self.doubtful_overlaps.remove(index);
+        let text = format!(
+            "{} and {} hold the lock at the same time; the first has it since {}, was paused, and has not reported \
+             `lock_lost` afterwards; the second has it since {}",
+            first.name, second.name, first.since, second.since
+        );
+        self.fail([first, second], text, judge);
+    }
+
+    fn fail(&mut self, [first, second]: [Hold; 2], text: String, judge: &mut Judge) {
+        let failure = first.add_to(Failure::new(&EXCLUSIVE, text), "gets the lock");
+        judge.fail(second.add_to(failure, &format!("gets the lock while {} holds it", first.name)));
+        self.rivals = vec![first.name, second.name];
+    }
+
     fn report_overlap(&mut self, until: TrueTime, judge: &mut Judge) {
         let Some([first, second]) = self.overlap.take() else { return };
         let text = format!(
             "{} and {} hold the lock at the same time; the first has it since {}, the second since {}, and both until {until}",
             first.name, second.name, first.since, second.since
         );
-        let failure = first.add_to(Failure::new(&EXCLUSIVE, text), "gets the lock");
-        judge.fail(second.add_to(failure, &format!("gets the lock while {} holds it", first.name)));
         let what = "two holders".to_owned();
         self.lane.stretches.push(LanePeriod { from_ns: second.since.0, to_ns: until.0, what });
-        self.rivals = vec![first.name, second.name];
+        self.fail([first, second], text, judge);
     }
 }
 
@@ -187,12 +217,20 @@ impl Hold {
 
 impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Holders {
     const PROPERTIES: &[Property] = &[EXCLUSIVE, FENCED];
-    const EVENTS: EventKinds =
-        OpenRequests::EVENTS.union(EventKinds::of(&[EventKind::Crashed, EventKind::Halted]));
+    const EVENTS: EventKinds = OpenRequests::EVENTS.union(EventKinds::of(&[
+        EventKind::Crashed,
+        EventKind::Halted,
+        EventKind::Paused,
+        EventKind::Resumed,
+    ]));
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge) {
         let now = view.now();
         self.end_expired_holds(judge);
+        self.judge_doubtful_overlaps(judge);
+        if self.callers.are_local() {
+            self.pauses.follow(event, now);
+        }
         match *event {
             Event::Asked { client, id, to, call: &request @ Request::Acquire { lease_ms } } => {
                 let attempt = Attempt {
@@ -210,6 +248,14 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Holders {
                 self.attempts.remove(&client);
                 self.end_hold(client, now, "released", judge);
             }
+            Event::Answered { client, id, reply: Reply::LockLost } => {
+                // Another thread of the client may report the loss before `acquire_ok`.
+                self.attempts.retain(|_, attempt| attempt.id != id);
+                self.doubtful_overlaps.retain(|[first, _]| first.id != id);
+                if self.holds.iter().any(|hold| hold.id == id) {
+                    self.end_hold(client, now, "lost", judge);
+                }
+            }
             Event::Answered { client, id, reply } => {
                 if let Entry::Occupied(attempt) = self.attempts.entry(client)
                     && attempt.get().id == id
@@ -222,6 +268,7 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Holders {
                 if self.callers.are_local() =>
             {
                 self.attempts.retain(|_, attempt| attempt.node != process.node);
+                self.doubtful_overlaps.retain(|[first, _]| first.node != process.node);
                 if let Some(hold) = self.holds.iter().find(|hold| hold.node == process.node) {
                     self.end_hold(hold.client, now, "stopped", judge);
                 }
@@ -231,12 +278,24 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Holders {
     }
 
     fn settled(&self) -> bool {
-        self.was_contended && self.has_changed_hands && self.overlap.is_none()
+        self.was_contended
+            && self.has_changed_hands
+            && self.overlap.is_none()
+            && self.doubtful_overlaps.is_empty()
+    }
+
+    fn needs_overtime(&self, now: TrueTime) -> bool {
+        self.doubtful_overlaps.iter().any(|[first, _]| self.pauses.is_catching_up(first.node, now))
+    }
+
+    fn judge_so_far(&mut self, view: View<'_, M>, judge: &mut Judge) {
+        self.end_expired_holds(judge);
+        self.report_overlap(view.now(), judge);
+        self.judge_doubtful_overlaps(judge);
     }
 
     fn finish(&mut self, view: View<'_, M>, judge: &mut Judge) {
-        self.end_expired_holds(judge);
-        self.report_overlap(view.now(), judge);
+        self.judge_so_far(view, judge);
         if !self.has_changed_hands {
             judge.untested("fewer than two clients ever held the lock".to_owned());
         } else if !self.was_contended {

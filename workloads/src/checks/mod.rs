@@ -5,6 +5,7 @@ mod contradiction;
 mod coverage;
 mod key_value;
 mod lock;
+mod pauses;
 mod service;
 mod transactions;
 mod unique_ids;
@@ -152,6 +153,7 @@ impl OpenRequests {
     ) -> Option<Exchange<'e>> {
         match *event {
             Event::Asked { id, to, call, .. } => self.0.insert(id, (*call, to.node, now)).and(None),
+            Event::Answered { reply: Reply::LockLost, .. } => None,
             Event::Answered { client, id, reply } => {
                 let (request, node, asked_at) = self.0.remove(&id)?;
                 Some(Exchange {

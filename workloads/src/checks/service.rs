@@ -19,7 +19,8 @@ pub(super) struct Service {
     callers: Callers,
     bound: Span,
     requests: OpenRequests,
-    has_any_result: bool,
+    /// `None` before the first result of the run.
+    last_result_at: Option<TrueTime>,
     calm_since: Option<TrueTime>,
     /// The types of requests that still lack a result, each with the node that must give it.
     awaited: Vec<(&'static str, Option<NodeId>)>,
@@ -32,10 +33,16 @@ impl Service {
             callers,
             bound,
             requests: OpenRequests::default(),
-            has_any_result: false,
+            last_result_at: None,
             calm_since: None,
             awaited: Vec::new(),
         }
+    }
+
+    /// Returns the time without any result, if the cluster had recovered from the faults before it.
+    fn length_of_relapse(&self, now: TrueTime) -> Option<Span> {
+        let has_recovered = self.calm_since.is_some() && self.awaited.is_empty();
+        has_recovered.then_some(now.since(self.last_result_at?))
     }
 }
 
@@ -65,7 +72,9 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Service {
         }
         let Some(exchange) = self.requests.follow(event, view.now()) else { return };
         let is_result = exchange.reply.is_result_of(exchange.request);
-        self.has_any_result |= is_result;
+        if is_result {
+            self.last_result_at = Some(view.now());
+        }
         let Some(since) = self.calm_since else { return };
         // Other checks can make the calm phase longer than the bound.
         let is_in_time = exchange.asked_at >= since && view.now().since(since) <= self.bound;
@@ -94,6 +103,12 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Service {
         self.awaited.is_empty()
     }
 
+    /// A cluster may serve for a moment after the faults, and then stop for good.
+    fn needs_overtime(&self, now: TrueTime) -> bool {
+        let doubtful = self.bound.mul_div_floor(1, 2)..=self.bound;
+        self.length_of_relapse(now).is_some_and(|length| doubtful.contains(&length))
+    }
+
     fn finish(&mut self, view: View<'_, M>, judge: &mut Judge) {
         let Some(since) = self.calm_since else { return };
         judge.exercised(&SERVED);
@@ -108,12 +123,20 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Service {
             };
             let waited = view.now().since(since).min(self.bound);
             let mut text = format!("{lack} in the {waited} after the faults");
-            if !self.has_any_result {
+            if self.last_result_at.is_none() {
                 text += "; no request of the whole run has had a result";
             }
             let mut failure = Failure::new(&SERVED, text);
             failure.nodes = node.iter().copied().collect();
             judge.fail(failure);
+        } else if let Some(at) = self.last_result_at
+            && self.length_of_relapse(view.now()) > Some(self.bound)
+        {
+            let text = format!(
+                "no request has a result in the {} after {at}, although the faults are over and enough nodes can serve",
+                self.bound
+            );
+            judge.fail(Failure::new(&SERVED, text));
         }
     }
 }

@@ -37,7 +37,8 @@ pub(super) fn checks<M: Machine<Call = Request, Reply = Reply>>(
         Reply::TxnOk { reads, .. } => Some(reads.clone()),
         _ => None,
     };
-    let decoder = TransactionDecoder::<M>::new(steps_of, reads_of, Reply::is_refusal);
+    let mut decoder = TransactionDecoder::<M>::new(steps_of, reads_of, Reply::is_refusal);
+    decoder.is_in_session = |request| request.server().is_none();
     let isolation = Isolation::new(&ISOLATED, load.model, decoder, callers.are_local());
     let appends = Appends {
         callers,
@@ -172,11 +173,11 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Appends {
         if self.calm.is_none() || self.unread.is_complete() {
             return;
         }
-        let reason = if self.has_doubt {
-            "some reads lack acknowledged appends, but they may come from a server that is not healed"
+        if self.has_doubt {
+            let reason = "some reads lack acknowledged appends, but they may come from a server that is not healed";
+            judge.untested(reason.to_owned());
         } else {
-            "a node has not returned all keys after the faults"
-        };
-        judge.untested(reason.to_owned());
+            judge.suspect("a node has not returned all keys after the faults".to_owned());
+        }
     }
 }

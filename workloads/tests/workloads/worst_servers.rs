@@ -99,7 +99,6 @@ fn an_inconclusive_run_names_the_requests_that_lack_results() {
         (Variant::StartsLate, "set", "no update succeeded"),
         (Variant::StopsEarly, "set", "for nine tenths of the time"),
         (Variant::StopsUpdatesEarly, "set", "for nine tenths of the time"),
-        (Variant::RefusesReleases, "lock", "no `release`"),
         (Variant::LocksForOneClient, "lock", "fewer than two clients"),
     ] {
         assert_verdict(variant, &without_faults(workload), Verdict::Inconclusive, Some(text));
@@ -153,5 +152,13 @@ fn a_lasting_fault_explains_that_nobody_is_served_unless_it_hits_a_clock() {
             let is_reported = outcome.caveats.iter().any(|it| it.what.contains("nine tenths"));
             assert_ne!(is_reported, is_excused, "{kind}: {:?}", outcome.caveats);
         }
+    }
+}
+
+/// Each client acquires the lock once, and then tries to release it for ever.
+#[test]
+fn a_server_that_stops_giving_results_after_its_recovery_fails() {
+    for outcome in run(Variant::RefusesReleases, &without_faults("lock"), 2) {
+        assert!(outcome.violation.unwrap().what.starts_with("no request has a result"));
     }
 }

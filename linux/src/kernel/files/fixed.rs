@@ -64,7 +64,7 @@ pub(super) const FIXED_FILES: &[FixedFile] = &[
     fixed("/dev/zero", Source::Device(Device::Zero)),
     fixed("/etc/gai.conf", Source::Text("")),
     fixed("/etc/group", Source::Made(|_| format!("root:x:0:\n{USER_NAME}:x:{USER}:\n"))),
-    // The name of a kind stands on several lines of `/etc/hosts`.
+    // Without the name server, the name of a kind stands on several lines of `/etc/hosts`.
     fixed("/etc/host.conf", Source::Text("multi on\n")),
     fixed("/etc/hostname", Source::Made(host_name)),
     fixed(HOSTS_PATH, Source::Made(Kernel::hosts_file)),
@@ -73,7 +73,7 @@ pub(super) const FIXED_FILES: &[FixedFile] = &[
     fixed("/etc/mtab", Source::Link("/proc/mounts")),
     fixed("/etc/nsswitch.conf", Source::Text(NAME_SERVICES)),
     fixed("/etc/passwd", Source::Made(users)),
-    fixed("/etc/resolv.conf", Source::Text("nameserver 127.0.0.1\noptions timeout:1 attempts:1\n")),
+    fixed("/etc/resolv.conf", Source::Text("nameserver 127.0.0.1\n")),
     fixed("/etc/timezone", Source::Text("Etc/UTC\n")),
     fixed("/proc/cpuinfo", Source::Made(processors)),
     fixed(
@@ -146,8 +146,8 @@ pub(super) const FIXED_FILES: &[FixedFile] = &[
     fixed("/var/run", Source::Link("/run")),
 ];
 
-pub(super) const HOSTS_PATH: &str = "/etc/hosts";
-const NAME_SERVICES: &str = "passwd: files\ngroup: files\nhosts: files\nnetworks: files\nprotocols: files\nservices: files\n";
+const HOSTS_PATH: &str = "/etc/hosts";
+const NAME_SERVICES: &str = "passwd: files\ngroup: files\nhosts: files dns\nnetworks: files\nprotocols: files\nservices: files\n";
 
 impl FixedFile {
     pub(super) fn is_constant_setting(&self) -> bool {

@@ -2,7 +2,7 @@
 
 use super::HISTORY_PATH;
 use super::file_systems::{DISK, FileSystem};
-use super::fixed::{Device, FIXED_FILES, HOSTS_PATH, Source};
+use super::fixed::{Device, FIXED_FILES, Source};
 use super::paths::{MAX_NAME_BYTES, UserPath};
 use super::processes::Part;
 use super::tree::Node;
@@ -178,9 +178,6 @@ impl Kernel {
             status.size = text.len() as u64;
             // Go reads `/etc/hosts` again only if its size or its time has changed.
             status.modified.0 += text.bytes().map(i64::from).sum::<i64>() * NANOS_PER_SECOND;
-            if file.path == HOSTS_PATH && self.has_changing_names {
-                status.modified = self.wall();
-            }
             status.changed = status.modified;
         }
     }

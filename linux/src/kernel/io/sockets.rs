@@ -105,7 +105,7 @@ pub(in crate::kernel) fn bind(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     match kernel.object_mut(id) {
         &mut Object::Internet(socket) => {
             let address = decode_address(&address)?;
-            kernel.make_room_at(address);
+            kernel.make_room_for(socket, address);
             kernel.net.bind(socket, address)?;
         }
         Object::Netlink(socket) => socket.bind(call.process, &address)?,

@@ -40,6 +40,10 @@ impl<M: RunsPrograms> Check<M> for CommandCheck {
         }
     }
 
+    fn judge_so_far(&mut self, view: View<'_, M>, report: &mut Report) {
+        self.finish(view, report);
+    }
+
     fn finish(&mut self, view: View<'_, M>, report: &mut Report) {
         for (node, name, description) in read_run(|run| run.unreported_failures.clone()) {
             if name == self.name {

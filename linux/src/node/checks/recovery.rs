@@ -23,7 +23,7 @@ pub(super) fn judge(server: &UnreadyServer, report: &mut Report) {
     }
     // A job that prepares the cluster may print its line only once, and then has nothing to do.
     if server.keeps_running && !server.leaves_callers_waiting {
-        return report.untested(format!(
+        return report.suspect(format!(
             "{host} {} after its restart, so it may hang; if only its first start does that, use `ready_after` instead",
             describe_missing_sign(node)
         ));

@@ -19,8 +19,9 @@ pub(crate) struct Supervisor {
     counts: PropertyCounts,
     taken_roles: BTreeSet<&'static str>,
     child_crash_count: u64,
-    /// The first crash of a child that fails the run. The run goes on, because a loss of data may follow from it.
-    child_crash: Option<Failure>,
+    /// The crashes of children that fail the run, each once. The run goes on, because a loss of data may follow from them.
+    child_crashes: Vec<Failure>,
+    crashed_children: BTreeSet<(NodeId, String)>,
     /// The number of servers that were still awaited at the end of the run.
     unready_count: u64,
 }
@@ -38,7 +39,8 @@ impl Supervisor {
             counts: PropertyCounts::new(&PROGRAMS_RUN),
             taken_roles: BTreeSet::new(),
             child_crash_count: 0,
-            child_crash: None,
+            child_crashes: Vec::new(),
+            crashed_children: BTreeSet::new(),
             unready_count: 0,
         }
     }
@@ -65,8 +67,10 @@ impl Supervisor {
                 self.child_crash_count += 1;
                 if *is_allowed {
                     report.note(format!("{} {what}", host_of(node)));
-                } else if self.child_crash.is_none() {
-                    self.child_crash = Some(failure_of(node, what));
+                } else if self.crashed_children.insert((node, what.clone())) {
+                    let failure =
+                        failure_of(node, what).because(now, node, "this process must not crash");
+                    self.child_crashes.push(failure);
                 }
             }
             Action::Violated { name, what } => {
@@ -157,13 +161,17 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
     }
 
     fn held_back(&self) -> Option<&Failure> {
-        self.child_crash.as_ref()
+        self.child_crashes.first()
     }
 
-    fn finish(&mut self, _: View<'_, M>, report: &mut Report) {
-        if let Some(failure) = self.child_crash.take() {
+    fn judge_so_far(&mut self, _: View<'_, M>, report: &mut Report) {
+        for failure in self.child_crashes.drain(..) {
             report.fail(failure);
         }
+    }
+
+    fn finish(&mut self, view: View<'_, M>, report: &mut Report) {
+        self.judge_so_far(view, report);
         for server in read_run(|run| run.recovery.unready_servers()) {
             self.unready_count += 1;
             recovery::judge(&server, report);

@@ -8,6 +8,8 @@ use regex_lite::Regex;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Exemptions {
     pub(crate) spared_from: Vec<AnyKind>,
+    /// True if the kind has several servers, and the programs file does not say how many of them are enough.
+    pub(crate) lacks_needs: bool,
     /// Each pattern follows its text.
     pub(crate) durable_files: Vec<(String, PathPattern)>,
     /// This and the next field hold for the whole test.

@@ -24,7 +24,29 @@ impl Program {
         self
     }
 
-    /// Requires that a node has a [role](Self::role) within this time after the faults.
+    /// Lets two nodes have a [unique role](Self::unique_role) at once for this time. In an election without terms, a leader
+    /// needs some time to notice that it has lost its lock.
+    ///
+    /// # Panics
+    /// If the program has no such role yet.
+    #[track_caller]
+    pub fn role_overlap(mut self, name: &str, time: Span) -> Self {
+        self.role_mut(name).overlap = time;
+        self
+    }
+
+    /// Ends a [role](Self::role) this long after the last line of its node that matches `begins`.
+    ///
+    /// # Panics
+    /// If the program has no such role yet.
+    #[track_caller]
+    pub fn role_expires_after(mut self, name: &str, time: Span) -> Self {
+        self.role_mut(name).expires_after = Some(time);
+        self
+    }
+
+    /// Requires that a node has a [role](Self::role) within this time after the faults. If the test calls `recovers_fully`,
+    /// the same holds while the faults do not change and enough nodes run.
     ///
     /// # Panics
     /// If the program has no such role yet.

@@ -110,7 +110,12 @@ fn run_alone(kernel: &mut Kernel, last_lines: &mut LastLines) -> Result<(), Stri
                     }
                 }
                 Output::Ended(Ending::Exited(0)) => return Ok(()),
-                Output::Ended(ending) => return Err(ending.to_string()),
+                Output::Ended(ending) => {
+                    if let Some(line) = open_line.close() {
+                        last_lines.add(Line::new(node, Life(1), now, &line));
+                    }
+                    return Err(ending.to_string());
+                }
                 Output::Refused(what) | Output::Deadlock(what) => return Err(what),
                 _ => {}
             }

@@ -116,8 +116,12 @@ pub(crate) enum FirstFile {
 pub(crate) struct Role {
     pub(crate) name: &'static str,
     pub(crate) begins: Regex,
-    pub(crate) ends: Regex,
+    /// `None` if it only expires.
+    pub(crate) ends: Option<Regex>,
+    pub(crate) expires_after: Option<Span>,
     pub(crate) is_unique: bool,
+    /// The time for which two nodes may have a unique role at once.
+    pub(crate) overlap: Span,
     pub(crate) required_within: Option<Span>,
 }
 
@@ -133,7 +137,12 @@ impl Role {
     pub(crate) fn is_ambiguous(&self, line: &str) -> bool {
         let line = &without_colours(line);
         let Some(beginning) = self.begins.find(line) else { return false };
-        self.ends.find_iter(line).last().is_some_and(|end| end.end() <= beginning.start())
+        let last_end = self.ends.as_ref().and_then(|ends| ends.find_iter(line).last());
+        last_end.is_some_and(|end| end.end() <= beginning.start())
+    }
+
+    pub(crate) fn is_ended_by(&self, line: &str) -> bool {
+        self.ends.as_ref().is_some_and(|ends| matching_text(ends, line).is_some())
     }
 }
 
@@ -297,7 +306,7 @@ impl Program {
         self
     }
 
-    /// Gives the node a further name in the `/etc/hosts` of all programs, such as `etcd{index}`.
+    /// Gives the node a further name that all programs can resolve, such as `etcd{index}`.
     #[track_caller]
     pub fn host_name(mut self, name: &str) -> Self {
         self.host_names.push(parse("a host name", name, "raw_file"));
@@ -375,8 +384,10 @@ impl Program {
         self.roles.push(Role {
             name,
             begins: compile(begins),
-            ends: compile(ends),
+            ends: Some(compile(ends)),
+            expires_after: None,
             is_unique: false,
+            overlap: Span::ZERO,
             required_within: None,
         });
         self

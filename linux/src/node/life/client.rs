@@ -14,7 +14,7 @@ use interregnum_workloads::{
     Printed, Reply, Request, SETUP_CLIENT, Text, parse_line, request_line,
 };
 use serde_json::{Map, Value, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The kind of the nodes that run the client program.
@@ -34,6 +34,10 @@ pub(super) struct Client {
     /// The bytes that the program has printed since its last answer.
     printed_bytes: usize,
     server_names: BTreeMap<NodeId, String>,
+    /// The requests for the lock that this life has got.
+    acquisitions: BTreeSet<CallId>,
+    /// True once this life has answered a request other than `init`.
+    pub(super) has_answered: bool,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -58,6 +62,8 @@ pub(super) enum Admission {
 /// A line of a client that its node must act on.
 pub(super) enum Answer {
     Reply(CallId, Reply),
+    /// The client has lost the lock that it got with this request.
+    LostLock(CallId),
     /// The body of an error in reply to `init`. Faults may keep a client from connecting.
     FailedInit(Text),
 }
@@ -101,6 +107,9 @@ impl Client {
                 Admission::Stuck
             };
         }
+        if matches!(request, Request::Acquire { .. }) {
+            self.acquisitions.insert(id);
+        }
         self.work = Work::Request(id);
         self.since = now;
         let server = request.server().map(|server| self.server_names[&server].as_str());
@@ -121,15 +130,15 @@ impl Client {
         words
     }
 
-    /// Takes bytes of the standard output, and returns the answer that they complete. An error continues the name of the node.
-    pub(super) fn read(&mut self, bytes: &[u8]) -> Result<Option<Answer>, String> {
+    /// Takes bytes of the standard output, and returns the answers that they complete. An error continues the name of the node.
+    pub(super) fn read(&mut self, bytes: &[u8]) -> Result<Vec<Answer>, String> {
         self.printed_bytes += bytes.len();
         if self.printed_bytes > MAX_ANSWER_MEBIBYTES << 20 {
             return Err(format!(
                 "prints more than {MAX_ANSWER_MEBIBYTES} MiB on its standard output without an answer"
             ));
         }
-        let mut completed = None;
+        let mut completed = Vec::new();
         for line in self.open_line.append(bytes) {
             if line.trim_ascii().is_empty() || line.starts_with(SDK_GREETING) {
                 continue;
@@ -140,10 +149,21 @@ impl Client {
                 (Printed::Setup { message_id: INIT_ID, kind, body }, Work::Init)
                     if kind == "error" =>
                 {
-                    return Ok(Some(Answer::FailedInit(body)));
+                    return Ok(vec![Answer::FailedInit(body)]);
+                }
+                (Printed::Reply(id, Reply::LockLost), _) if self.acquisitions.contains(&id) => {
+                    completed.push(Answer::LostLock(id));
+                    continue;
+                }
+                (Printed::Reply(_, Reply::LockLost), _) => {
+                    let found = Text::of(&line).quoted();
+                    return Err(format!(
+                        "reports `lock_lost` for no `acquire`; found {found}, expected the `src` of that request in `dest`, and its `msg_id` in `in_reply_to`"
+                    ));
                 }
                 (Printed::Reply(id, reply), Work::Request(open)) if id == open => {
-                    completed = Some(Answer::Reply(id, reply))
+                    self.has_answered = true;
+                    completed.push(Answer::Reply(id, reply));
                 }
                 (_, work) => {
                     let expected = match work {
@@ -201,21 +221,35 @@ impl Process {
     }
 
     pub(super) fn on_answer(&mut self, bytes: &[u8], cx: &mut Context<'_, Self>) {
-        let node = self.node();
         let Some(client) = &mut self.client else { return };
         match client.read(bytes) {
-            Ok(None) => {}
-            Ok(Some(Answer::Reply(id, reply))) => {
+            Ok(answers) => {
+                for answer in answers {
+                    self.pass_on_answer(answer, cx);
+                }
+            }
+            Err(what) => self.fail(what, cx),
+        }
+    }
+
+    fn pass_on_answer(&mut self, answer: Answer, cx: &mut Context<'_, Self>) {
+        match answer {
+            Answer::Reply(id, reply) => {
                 self.note_work_of_client();
-                with_run(|run| run.history.complete(node, Some(&reply), self.kernel.elapsed));
+                with_run(|run| {
+                    run.history.complete(self.node(), Some(&reply), self.kernel.elapsed)
+                });
                 cx.reply(id, reply);
             }
-            Ok(Some(Answer::FailedInit(body))) => {
+            Answer::LostLock(id) => {
+                report(Action::Notable("reports that it has lost the lock".to_owned()), cx);
+                cx.reply(id, Reply::LockLost);
+            }
+            Answer::FailedInit(body) => {
                 self.close_line(cx);
                 report(Action::Notable(format!("answers `init` with {}", body.quoted())), cx);
                 self.restart_after(RESTART_DELAY, cx);
             }
-            Err(what) => self.fail(what, cx),
         }
     }
 

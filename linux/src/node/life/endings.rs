@@ -79,7 +79,12 @@ impl Process {
             let exit = Exit { ending, is_orderly: may_be_ready && ending == Ending::Exited(0) };
             with_run(|run| run.recovery.on_exit(self.node(), exit));
         }
-        if !has_obeyed && !has_finished && !self.may_stop() {
+        // A client may work in short lives.
+        let is_client_done = ending == Ending::Exited(0) && self.has_worked_as_client();
+        if !has_obeyed && !has_finished && !is_client_done && !self.may_stop() {
+            if self.has_worked_as_client() {
+                return self.fail(what + " before any fault", cx);
+            }
             // A new version may need what the old one could do without.
             if !self.is_ready && !with_run(|run| run.has_upgrade()) {
                 let harmless = with_node(self.node(), |it| it.harmless_shortfalls().clone());
@@ -102,13 +107,19 @@ impl Process {
         // Many databases stop on purpose when their disk fails, and refuse to start if they miss data.
         let is_starting = !self.is_ready || self.kernel.elapsed - self.started_at < STEADY_TIME;
         let may_refuse = is_starting && with_run(|run| run.recovery.has_lost_data(node));
-        // A client is not under test. Once it has worked, it may end when it cannot reach its servers.
-        let is_working_client = with_node(node, |record| record.has_worked_as_client());
+        // A client may end when it cannot reach its servers. At its start, they may not listen yet.
+        let is_connecting = self.client.as_ref().is_some_and(|client| !client.has_answered);
+        let is_hindered_client =
+            self.has_worked_as_client() && (is_connecting || with_run(|run| run.is_disturbed));
         self.version.program.is_restarted
             || self.kernel.has_met_disk_fault()
             || may_refuse
-            || is_working_client
+            || is_hindered_client
             || with_run(|run| run.departure_of(node)) != Departure::NotBegun
+    }
+
+    fn has_worked_as_client(&self) -> bool {
+        with_node(self.node(), |record| record.has_worked_as_client())
     }
 
     pub(super) fn fail(&mut self, what: String, cx: &mut Context<'_, Self>) {

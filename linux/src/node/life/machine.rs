@@ -19,7 +19,7 @@ use interregnum_files::SyncId;
 use interregnum_sim::run::panics::refuse_run;
 use interregnum_sim::scenario::NamedKind;
 use interregnum_workloads::{Reply, Request};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Debug};
 use std::mem::take;
 use std::panic::{RefUnwindSafe, UnwindSafe};
@@ -27,6 +27,9 @@ use std::sync::Arc;
 
 /// The time between two looks at the other nodes, for a node that waits for them or has commands.
 const POLL_INTERVAL: Span = Span::millis(20);
+
+/// The time for which the kernel of a paused program sleeps if it has nothing to do.
+const LONGEST_SLEEP: Span = Span::secs(3_600);
 
 /// One life of a node that runs a real [`Program`](crate::Program).
 pub struct Process {
@@ -44,6 +47,8 @@ pub struct Process {
     pub(super) assertions: Assertions,
     pub(super) is_ready: bool,
     pub(super) roles: BTreeSet<&'static str>,
+    /// The true time at which each of those roles expires, if it does.
+    pub(super) role_ends: BTreeMap<&'static str, Span>,
     pub(super) phase: Phase,
     /// The open syncs with which the cluster ends its settling, once they have begun.
     pub(super) settling_syncs: Option<BTreeSet<SyncId>>,
@@ -147,6 +152,7 @@ impl Machine for Process {
             assertions: Assertions::default(),
             is_ready: false,
             roles: BTreeSet::new(),
+            role_ends: BTreeMap::new(),
             phase: Phase::Waiting,
             settling_syncs: None,
             armed: None,
@@ -183,7 +189,7 @@ impl Machine for Process {
         self.kernel.elapsed = preview.elapsed;
         self.kernel.set_time(cx.now(), cx.wall());
         self.kernel.net.foresee_faults(&preview);
-        if with_node(self.node(), NodeRecord::take_end_of_pause) {
+        if !preview.is_paused && with_node(self.node(), NodeRecord::take_end_of_pause) {
             self.kernel.end_pause();
         }
         if let (Input::Disk { ticket, .. }, Some(syncs)) = (&input, &mut self.settling_syncs) {
@@ -208,7 +214,11 @@ impl Machine for Process {
             Input::Disk { ticket, .. } => self.kernel.end_sync(ticket.0, DiskOutcome::Synced),
             _ => {}
         }
-        self.run(cx);
+        if preview.is_paused {
+            self.run_network(cx);
+        } else {
+            self.run(cx);
+        }
     }
 
     fn waiting_tasks(&self) -> Vec<WaitingTask> {
@@ -242,6 +252,26 @@ impl Process {
         }
     }
 
+    /// Lets the kernel answer packets while its processes are paused.
+    fn run_network(&mut self, cx: &mut Context<'_, Self>) {
+        self.kernel.run_network();
+        self.kernel.net.report_faults(cx);
+        for output in take(&mut self.kernel.outputs) {
+            self.pass_on(output, cx);
+        }
+        // The end of the pause fires the timer, so there must be one.
+        let next = self.kernel.net.next_timer().unwrap_or(cx.now().after(LONGEST_SLEEP));
+        self.wake_by(next, cx);
+    }
+
+    fn wake_by(&mut self, at: LocalTime, cx: &mut Context<'_, Self>) {
+        if self.armed.is_none_or(|armed| at < armed) {
+            self.armed = Some(at);
+            let time = at.since(cx.now()).max(Span::micros(1));
+            cx.arm(Wake, Window::exactly(time));
+        }
+    }
+
     /// Runs the threads, and counts their cost.
     fn run(&mut self, cx: &mut Context<'_, Self>) {
         let purpose = self.purpose();
@@ -267,6 +297,7 @@ impl Process {
         if let Err(what) = self.follow_order(cx).and_then(|()| self.follow_agenda(cx)) {
             refuse(self.node(), self.kernel.elapsed, &what);
         }
+        self.end_expired_roles(cx);
         self.kill_if_overdue(cx);
         let is_settling = self.follow_settling();
         let start_time_left = self.check_start_time(cx);
@@ -289,6 +320,7 @@ impl Process {
             with_run(|run| run.count_rest(place));
         }
         for node in take(&mut self.kernel.missed_names).iter() {
+            self.note_work_of_client();
             cx.has_fault(NamedKind::UnknownName.class(), ProcessId::main(node));
         }
         if take(&mut self.kernel.has_changed_user) {
@@ -314,9 +346,11 @@ impl Process {
         if self.phase == Phase::Waiting || is_settling || !program.commands.names.is_empty() {
             next = earlier(next, Some(now.after(POLL_INTERVAL)));
         }
-        if let Some(next) = next.filter(|next| self.armed.is_none_or(|armed| *next < armed)) {
-            self.armed = Some(next);
-            cx.arm(Wake, Window::exactly(next.since(now).max(Span::micros(1))));
+        if let Some(end) = self.role_ends.values().min() {
+            next = earlier(next, Some(now.after(*end - self.kernel.elapsed)));
+        }
+        if let Some(next) = next {
+            self.wake_by(next, cx);
         }
     }
 }

@@ -23,5 +23,6 @@ pub(crate) mod machine;
 pub(crate) mod mixed;
 mod outputs;
 mod readiness;
+mod roles;
 pub(crate) mod run;
 pub(crate) mod support;

@@ -1,5 +1,4 @@
-//! Passes on what a kernel has done: packets, changes of files and printed lines. A line can change a role, or show that the
-//! program is ready.
+//! Passes on what a kernel has done: packets, changes of files and printed lines. A line can show that the program is ready.
 
 use super::facts::{Action, Bytes, Fact, FileRecord, FileTicket, report};
 use super::file_activities::activities_of;
@@ -125,25 +124,8 @@ impl Process {
     }
 
     fn on_line(&mut self, line: Line, cx: &mut Context<'_, Self>) {
+        let role_changes = self.follow_roles(&line);
         let program = &self.version.program;
-        let mut role_changes = Vec::new();
-        for role in &program.roles {
-            let had_role = self.roles.contains(role.name);
-            let has_role = (had_role || matches(&role.begins, line.text()))
-                && !matches(&role.ends, line.text());
-            if has_role {
-                self.roles.insert(role.name);
-            } else {
-                self.roles.remove(role.name);
-            }
-            if has_role != had_role {
-                role_changes.push(Action::ChangedRole { name: role.name, has_role });
-            }
-            // A node may take a new term without a line that ends its old one.
-            if has_role && let Some(term) = role.term_in(line.text()) {
-                role_changes.push(Action::TookTerm { role: role.name, term });
-            }
-        }
         if let Some(ReadySign::Line(pattern)) = &program.ready
             && !self.is_ready
             && matches(pattern, line.text())

@@ -42,7 +42,6 @@ const fn conventions(has_client: bool) -> Conventions {
     conventions.has_old_replies = false;
     conventions.sorts_roles = true;
     conventions.tolerates_listed_kinds = true;
-    conventions.serves_only_with_all_nodes = true;
     conventions.clock_rate_ppm = Some(1_000);
     if has_client {
         // The checks of the workload keep the run going until the servers have recovered.

@@ -259,13 +259,22 @@ pub(super) struct Variant {
 pub(super) struct RoleLines {
     /// A regular expression for the line with which the role begins.
     pub(super) begins: String,
-    /// A regular expression for the line with which it ends. It also ends when the program does.
-    pub(super) ends: String,
+    /// A regular expression for the line with which it ends. It also ends when the program does. Only a role with
+    /// `expires_after` can do without it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) ends: Option<String>,
+    /// The role also ends this long after the last line that matches `begins`. Use it for a lease that runs out silently.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) expires_after: Option<Duration>,
     /// True if no two nodes may take the role with the same text in the first group of `begins`. Without a group, no two running
     /// nodes may have it at once.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) unique: bool,
-    /// The time after the faults within which a node must have the role.
+    /// The time for which two nodes may have a unique role without a group at once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) overlap: Option<Duration>,
+    /// The time after the faults within which a node must have the role. With `recovers_fully`, it also holds while the faults
+    /// do not change and enough nodes run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) required_within: Option<Duration>,
 }

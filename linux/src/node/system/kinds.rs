@@ -99,10 +99,12 @@ impl ProgramReader<'_> {
         if file.model.is_some() && file.client.is_none() {
             self.report("model", "a model is for the transactions of a `client`");
         }
-        if file.recovers_fully.is_some() && file.client.is_none() {
+        let mut roles = file.servers.iter().flat_map(|server| server.roles.values());
+        let requires_role = roles.any(|role| role.required_within.is_some());
+        if file.recovers_fully.is_some() && file.client.is_none() && !requires_role {
             self.report(
                 "recovers_fully",
-                "service is judged by the requests of a `client`, but the file has none",
+                "service is judged by the requests of a `client`, or by a role with `required_within`, but the file has neither",
             );
         }
         for (index, server) in file.servers.iter().enumerate() {

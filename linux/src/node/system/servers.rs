@@ -1,6 +1,6 @@
 //! Turns a server in the file of `--programs` into a [`Program`].
 
-use super::file::{ProgramFields, Server, SparedFrom, Variant};
+use super::file::{ProgramFields, RoleLines, Server, SparedFrom, Variant};
 use super::programs::ProgramReader;
 use crate::Hosts;
 use crate::node::description::program::{Program, ReadySign, Role};
@@ -112,6 +112,7 @@ impl ProgramReader<'_> {
     }
 
     fn with_exemptions(&mut self, path: &str, server: &Server, mut program: Program) -> Program {
+        program.exemptions.lacks_needs = server.count > 1 && server.needs.is_none();
         match &server.spared_from {
             None => {}
             Some(SparedFrom::Word(word)) if word == "all" => program = program.spared_from_all(),
@@ -190,18 +191,40 @@ impl ProgramReader<'_> {
             let path = format!("{path}.roles{}", path_step(name));
             self.check_name(&path, name, hosts.kinds.iter().any(|(kind, _)| kind == name));
             let begins = self.regex(&format!("{path}.begins"), &lines.begins);
-            let ends = self.regex(&format!("{path}.ends"), &lines.ends);
-            if let (Some(begins), Some(ends)) = (begins, ends) {
-                let name = name.clone().leak();
-                let required_within = lines.required_within.map(|time| time.0);
-                program.roles.push(Role {
-                    name,
-                    begins,
-                    ends,
-                    is_unique: lines.unique,
-                    required_within,
-                });
+            let ends =
+                lines.ends.as_ref().and_then(|ends| self.regex(&format!("{path}.ends"), ends));
+            let Some(begins) = begins else { continue };
+            self.check_times_of_role(&path, lines, &begins);
+            program.roles.push(Role {
+                name: name.clone().leak(),
+                begins,
+                ends,
+                expires_after: lines.expires_after.map(|time| time.0),
+                is_unique: lines.unique,
+                overlap: lines.overlap.map_or(Span::ZERO, |time| time.0),
+                required_within: lines.required_within.map(|time| time.0),
+            });
+        }
+    }
+
+    fn check_times_of_role(&mut self, path: &str, lines: &RoleLines, begins: &Regex) {
+        match lines.expires_after {
+            None if lines.ends.is_none() => {
+                self.report(path, "nothing ends this role; add `ends` or `expires_after`");
             }
+            Some(time) if time.0 == Span::ZERO => {
+                self.report(&format!("{path}.expires_after"), "found zero, expected more");
+            }
+            _ => {}
+        }
+        let path = format!("{path}.overlap");
+        if lines.overlap.is_some() && !lines.unique {
+            self.report(&path, "an overlap is a limit for a unique role; add `\"unique\": true`");
+        } else if lines.overlap.is_some() && begins.captures_len() > 1 {
+            self.report(
+                &path,
+                "`begins` has a group, so terms are compared and not times; if that group is no term, begin it with `(?:`",
+            );
         }
     }
 

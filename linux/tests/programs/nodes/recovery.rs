@@ -95,7 +95,10 @@ fn a_server_fails_if_it_hangs_and_leaves_its_callers_waiting() {
 fn a_job_that_prints_its_line_only_once_makes_the_run_inconclusive() {
     let outcome = outcome_of(later(steps("say all is done")), [crash()]);
     assert!(outcome.violation.is_none(), "{:?}", outcome.violation);
-    assert_contains(&format!("{:?}", outcome.caveats), &["too little was tested", "`ready_after`"]);
+    assert_contains(
+        &format!("{:?}", outcome.caveats),
+        &["the system may be at fault", "`ready_after`"],
+    );
 }
 
 #[test]

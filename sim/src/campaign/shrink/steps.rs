@@ -3,6 +3,7 @@
 use super::FailingRun;
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::registry::AnySystem;
+use crate::registry::warnings::is_of_other_workloads;
 use crate::run::outcome::{Observed, Outcome};
 use crate::run::time_until_calm;
 use crate::scenario::{
@@ -40,7 +41,10 @@ impl<'s> Steps<'s> {
         let mut default_sizes = Map::new();
         for (name, field) in fields {
             let is_fixed = name == "clients" && system.profile().has_client_nodes;
-            if is_fixed || original.workload.contains_key(name) {
+            if is_fixed
+                || original.workload.contains_key(name)
+                || is_of_other_workloads(field, original)
+            {
                 continue;
             }
             let default = field["default"].clone();

@@ -51,8 +51,8 @@ pub(super) enum Proof {
     Element { read: ReadStep, element: u64, writer: Option<TransactionId> },
     /// Two reads of one key.
     Reads(ReadStep, ReadStep),
-    /// An append that a later read of the same transaction lacks.
-    OwnAppend { read: ReadStep, element: u64 },
+    /// An append that a later read of the same transaction lacks, or has in the wrong place.
+    OwnAppend { read: ReadStep, element: u64, is_missing: bool },
     /// Each edge begins where the previous one ends.
     Cycle(Vec<Edge>),
 }
@@ -88,8 +88,8 @@ impl AnomalyKind {
         }
     }
 
-    /// Returns the weakest level that forbids it.
-    pub(super) const fn level(self) -> Level {
+    /// Returns the weakest level that forbids all anomalies of this kind.
+    const fn level(self) -> Level {
         match self {
             Self::Garbage | Self::Duplicates | Self::G0 => Level::ReadUncommitted,
             Self::G1a
@@ -143,6 +143,14 @@ impl Anomaly {
             Order::RealTime => "-realtime",
         };
         format!("{}{ending}", self.kind.name())
+    }
+
+    /// Returns the weakest level that forbids it.
+    pub(super) const fn level(&self) -> Level {
+        match self.proof {
+            Proof::OwnAppend { is_missing: true, .. } => Level::ReadCommitted,
+            _ => self.kind.level(),
+        }
     }
 
     pub(super) fn edges(&self) -> &[Edge] {

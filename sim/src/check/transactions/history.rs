@@ -196,9 +196,9 @@ impl Analysis {
         model: IsolationModel,
     ) -> Vec<Anomaly> {
         let mut anomalies = self.findings.anomalies.clone();
-        anomalies.retain(|anomaly| anomaly.kind.level() <= model.level());
+        anomalies.retain(|anomaly| anomaly.level() <= model.level());
         anomalies.extend(self.weakest_cycle(history, model));
-        anomalies.sort_by_key(|anomaly| (anomaly.order(), anomaly.kind));
+        anomalies.sort_by_key(|anomaly| (anomaly.order(), anomaly.level(), anomaly.kind));
         anomalies
     }
 

@@ -11,7 +11,7 @@ use crate::cluster::event::{Client, Event, EventKind, EventKinds};
 use interregnum_core::{CallId, Machine, NodeId, Span};
 use std::collections::BTreeMap;
 
-/// A run with fewer commits is inconclusive.
+/// A run with fewer commits before its calm phase is inconclusive.
 const MIN_COMMITS: usize = 10;
 
 /// The functions that find the transactions in the calls and replies of a machine.
@@ -23,6 +23,8 @@ pub struct TransactionDecoder<M: Machine> {
     pub reads: fn(&M::Reply) -> Option<Vec<Vec<u64>>>,
     /// Returns true if the reply promises that the transaction has no effect, now or later.
     pub is_refusal: fn(&M::Reply) -> bool,
+    /// Returns false for a call that the client makes outside of its session, such as a read from a certain replica.
+    pub is_in_session: fn(&M::Call) -> bool,
 }
 
 /// Checks that the transactions of a run satisfy a model.
@@ -49,12 +51,17 @@ struct Recorder {
     session_count: u64,
     /// The number of commits at which the history is judged next. It grows by half each time, so the total cost stays linear.
     next_verdict: usize,
+    /// The number of commits before the calm phase, once that has begun.
+    early_commit_count: Option<usize>,
+    /// True if two transactions have been under way at once before the calm phase.
+    has_overlap: bool,
     cycle: Vec<CycleEdge>,
 }
 
 struct Request {
     client: Client,
     node: NodeId,
+    is_in_session: bool,
     began: TrueTime,
     /// The reply that has decided the outcome, or else the call.
     event: EventName,
@@ -69,14 +76,14 @@ enum Answer {
 }
 
 impl<M: Machine> TransactionDecoder<M> {
-    /// Takes the fields in their order.
+    /// Takes the first fields in their order. All calls are in sessions.
     #[must_use]
     pub const fn new(
         steps: fn(&M::Call) -> Vec<Step>,
         reads: fn(&M::Reply) -> Option<Vec<Vec<u64>>>,
         is_refusal: fn(&M::Reply) -> bool,
     ) -> Self {
-        Self { steps, reads, is_refusal }
+        Self { steps, reads, is_refusal, is_in_session: |_| true }
     }
 }
 
@@ -100,6 +107,8 @@ impl<M: Machine> Isolation<M> {
             sessions: BTreeMap::new(),
             session_count: 0,
             next_verdict: MIN_COMMITS,
+            early_commit_count: None,
+            has_overlap: false,
             cycle: Vec::new(),
         };
         Self { decoder, recorder }
@@ -108,8 +117,8 @@ impl<M: Machine> Isolation<M> {
 
 impl<M: Machine> Check<M> for Isolation<M> {
     fn interest(&self) -> EventKinds {
-        use EventKind::{Answered, Asked, Booted, Crashed, Halted};
-        EventKinds::of(&[Asked, Answered, Booted, Crashed, Halted])
+        use EventKind::{Answered, Asked, Booted, Calm, Crashed, Halted};
+        EventKinds::of(&[Asked, Answered, Booted, Calm, Crashed, Halted])
     }
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
@@ -120,6 +129,7 @@ impl<M: Machine> Check<M> for Isolation<M> {
                 let request = Request {
                     client,
                     node: to.node,
+                    is_in_session: (self.decoder.is_in_session)(call),
                     began: name.at,
                     event: name,
                     attempt_count: 0,
@@ -139,8 +149,15 @@ impl<M: Machine> Check<M> for Isolation<M> {
             | Event::Halted { process, .. } => {
                 self.recorder.end_sessions_at(process.node);
             }
+            Event::Calm { .. } => {
+                self.recorder.early_commit_count = Some(self.recorder.history.commits.len());
+            }
             _ => {}
         }
+    }
+
+    fn judge_so_far(&mut self, _: View<'_, M>, report: &mut Report) {
+        self.recorder.judge(&Analysis::of(&self.recorder.history), report);
     }
 
     fn finish(&mut self, _: View<'_, M>, report: &mut Report) {
@@ -193,8 +210,13 @@ impl Recorder {
             }
         }
         self.session_count += 1;
-        let session =
-            *self.sessions.entry((request.client, request.node)).or_insert(self.session_count);
+        let mut session = self.session_count;
+        if request.is_in_session {
+            session = *self.sessions.entry((request.client, request.node)).or_insert(session);
+        } else {
+            // The client may stay with the other server.
+            self.sessions.remove(&(request.client, request.node));
+        }
         self.requests.push(request);
         self.history.begin(session, steps)
     }
@@ -207,6 +229,8 @@ impl Recorder {
     fn on_answer(&mut self, call: CallId, answer: Answer, event: EventName, report: &mut Report) {
         let Some(id) = self.open.remove(&call) else { return };
         let transaction = self.history.get(id);
+        let has_met_other = self.history.commits.len() > transaction.earlier_commits;
+        self.has_overlap |= has_met_other && self.early_commit_count.is_none();
         let request = &mut self.requests[id.0];
         match answer {
             _ if transaction.is_committed() => {}
@@ -242,12 +266,17 @@ impl Recorder {
     fn finish(&mut self, report: &mut Report) {
         let analysis = Analysis::of(&self.history);
         self.judge(&analysis, report);
+        let commit_count = self.early_commit_count.unwrap_or(self.history.commits.len());
         if analysis.has_repeated_elements() {
-            report.untested(
+            report.suspect(
                 "two steps append the same element to one key, so reads show no order".to_owned(),
             );
-        } else if self.history.commits.len() < MIN_COMMITS {
-            report.untested(format!("fewer than {MIN_COMMITS} transactions have committed"));
+        } else if commit_count < MIN_COMMITS {
+            report.untested(format!(
+                "fewer than {MIN_COMMITS} transactions have committed before the calm phase"
+            ));
+        } else if !self.has_overlap && self.latest.len() > 1 {
+            report.untested("no two transactions have overlapped before the calm phase".to_owned());
         } else if !analysis.has_conflicts() {
             report.untested("no two transactions have had a conflict on a key".to_owned());
         }

@@ -9,7 +9,7 @@ use super::history::{Step, TransactionHistory, TransactionId};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) struct Findings {
-    /// The first anomaly of each kind.
+    /// For each kind, the first anomaly of those that break the weakest level.
     pub(super) anomalies: Vec<Anomaly>,
     pub(super) edges: Vec<Edge>,
     /// For each transaction, true if it has committed, or if its outcome is unknown and a read has one of its elements.
@@ -90,8 +90,11 @@ impl Findings {
     }
 
     fn report(&mut self, kind: AnomalyKind, proof: Proof) {
-        if self.anomalies.iter().all(|known| known.kind != kind) {
-            self.anomalies.push(Anomaly { kind, proof });
+        let anomaly = Anomaly { kind, proof };
+        match self.anomalies.iter_mut().find(|known| known.kind == kind) {
+            Some(known) if anomaly.level() < known.level() => *known = anomaly,
+            Some(_) => {}
+            None => self.anomalies.push(anomaly),
         }
     }
 
@@ -110,7 +113,8 @@ impl Findings {
             if !read.list.ends_with(&own) {
                 let missing = own.iter().find(|element| !read.list.contains(element));
                 let element = *missing.unwrap_or(&own[own.len() - 1]);
-                self.report(AnomalyKind::Internal, Proof::OwnAppend { read: step, element });
+                let proof = Proof::OwnAppend { read: step, element, is_missing: missing.is_some() };
+                self.report(AnomalyKind::Internal, proof);
             } else if let Some(previous) = key.reads[..index].last()
                 && previous.step.transaction == step.transaction
             {

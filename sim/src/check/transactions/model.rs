@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 pub enum IsolationModel {
     /// The appends of two transactions have the same order on all keys.
     ReadUncommitted,
-    /// Reads also show only the final results of transactions that commit.
+    /// Reads also show only the final results of transactions that commit, and the earlier appends of their own transaction.
     ReadCommitted,
     /// Each transaction reads one snapshot, and of two concurrent ones that append to a key, at most one commits.
     SnapshotIsolation,

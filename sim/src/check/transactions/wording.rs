@@ -132,7 +132,7 @@ impl<'h> Wording<'h> {
                 format!("{reader} reads key {} with {element}{flaw}", read.key)
             }
             Proof::Reads(one, other) => self.describe_difference(one, other),
-            Proof::OwnAppend { read, element } => format!(
+            Proof::OwnAppend { read, element, .. } => format!(
                 "T1 appends {element} to key {}, and then reads that key as {}",
                 read.key,
                 shown_list(self.list_of(read), None)

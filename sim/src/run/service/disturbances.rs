@@ -124,6 +124,14 @@ impl Disturbances {
         let loss = fault.loss.as_ref().filter(|loss| loss.only.is_none());
         let effect = match (kind, loss) {
             _ if Slowness::is_caused_by(fault) => Effect::Slowness,
+            // These only change what a stop or a restart means to the other nodes.
+            _ if matches!(
+                fault.named_kind(),
+                Some(NamedKind::UnknownName | NamedKind::NewAddress)
+            ) =>
+            {
+                Effect::Constant
+            }
             _ if name == Members::CHANGE || NamedKind::of_name(name).is_some() => Effect::Varying,
             (Some(ChaosKind::Duplication), _) => Effect::Duplicates,
             (_, Some(loss)) if loss.ratio.as_ppm() <= SMALL_LOSS_PPM => {

@@ -1,10 +1,11 @@
 //! Carries out what the user has set aside, and makes the result name it.
 
 use super::Run;
+use super::path_history::PathHistory;
 use crate::kernel::files::Record;
 use crate::node::description::exemptions::Exemptions;
 use crate::node::logs::kind_of;
-use interregnum_core::{FileActivity, NodeId, NodeSet, Span};
+use interregnum_core::{NodeId, NodeSet, Span};
 use interregnum_sim::scenario::{AnyKind, ChaosKind};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,9 +14,8 @@ pub(super) struct ExemptionState {
     /// The time at which the cluster has settled, once it is known.
     sync_at: Option<Span>,
     synced: NodeSet,
-    /// The former path and the serial number of each rename, with true if the new path is durable. The earlier changes of a
-    /// renamed file still have its former path.
-    renames: BTreeMap<(NodeId, String, u64), bool>,
+    /// The nodes that have durable files.
+    paths: BTreeMap<NodeId, PathHistory>,
     /// The patterns of durable files that a change has matched, each after the name of its kind.
     used_patterns: BTreeSet<(String, String)>,
 }
@@ -52,29 +52,21 @@ impl Run {
     }
 
     pub(crate) fn is_durable(&self, node: NodeId, record: &Record) -> bool {
+        let Some(history) = self.exemptions.paths.get(&node) else { return false };
         let patterns = self.exemptions_of(node).map_or(&[][..], |it| &it.durable_files);
-        if patterns.is_empty() {
-            return false;
-        }
-        let key = |serial| (node, record.path().to_owned(), serial);
-        let next_rename = self.exemptions.renames.range(key(record.serial())..key(u64::MAX)).next();
-        next_rename.is_some_and(|(_, is_durable)| *is_durable)
-            || patterns.iter().any(|(_, pattern)| pattern.matches(record.path()))
+        let paths = history.paths_affected_by(record);
+        patterns.iter().any(|(_, pattern)| paths.iter().any(|path| pattern.matches(path)))
     }
 
     pub(crate) fn follow_durable_files(&mut self, node: NodeId, record: &Record) {
         let version = self.first_versions()[&node].clone();
-        let mut is_durable = false;
+        let history = self.exemptions.paths.entry(node).or_default();
+        history.follow(record);
+        let paths = history.paths_affected_by(record);
         for (text, pattern) in &version.program.exemptions.durable_files {
-            if pattern.matches(record.path()) {
-                is_durable = true;
+            if paths.iter().any(|path| pattern.matches(path)) {
                 self.exemptions.used_patterns.insert((kind_of(node), text.clone()));
             }
-        }
-        if record.is_of_names()
-            && let Some(FileActivity::RenameFrom(former)) = record.activity()
-        {
-            self.exemptions.renames.insert((node, former, record.serial()), is_durable);
         }
     }
 
@@ -99,6 +91,11 @@ impl Run {
         for (node, _) in self.nodes.iter() {
             let Some(exemptions) = self.exemptions_of(node) else { continue };
             let kind = kind_of(node);
+            if exemptions.lacks_needs {
+                notes.insert(format!(
+                    "no failover was required of `{kind}`; to require one, say in `needs` how many of its servers are enough"
+                ));
+            }
             if !exemptions.spared_from.is_empty() {
                 notes.insert(format!(
                     "`{kind}` was spared from {}",

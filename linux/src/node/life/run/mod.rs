@@ -9,6 +9,7 @@
 //! | `agenda` | the stages of a run with commands |
 //! | `recovery` | the servers that must become ready again after the faults |
 //! | `exemptions` | what the user has set aside: the first seconds, files, and known failures |
+//! | `path_history` | the paths that a file has had, for those that are durable |
 //! | `costs` | the system calls and the processor time |
 //! | `news` | what the run loop tells |
 
@@ -17,6 +18,7 @@ pub(crate) mod costs;
 mod exemptions;
 mod news;
 pub(crate) mod nodes;
+mod path_history;
 pub(crate) mod recovery;
 pub(crate) mod start_order;
 
@@ -47,6 +49,8 @@ pub(crate) struct Run {
     pub(crate) unreported_failures: Vec<(NodeId, &'static str, String)>,
     /// The number of rests at each place, if the user wants to see them.
     pub(crate) rest_places: Option<BTreeMap<String, u64>>,
+    /// True once a fault or a command has begun, or a program has ended. Until then, a client has no reason to end.
+    pub(crate) is_disturbed: bool,
     order: StartOrder,
     exemptions: ExemptionState,
     /// The time of the latest step or fault, or of the end of the run.

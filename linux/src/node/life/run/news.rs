@@ -31,6 +31,13 @@ impl Run {
             return;
         }
         self.set_time(now);
+        self.is_disturbed |= match *event {
+            Event::FaultBegan { .. } | Event::Halted { .. } => true,
+            Event::Fact { fact, .. } => {
+                matches!(M::as_fact(fact), Some(Fact(Action::BeganCommand { .. })))
+            }
+            _ => false,
+        };
         match *event {
             Event::Durable { node, at, .. } => self.recovery.on_durable(node, at),
             Event::Damaged { node, at, harm, .. } => self.recovery.on_damage(node, at, harm),

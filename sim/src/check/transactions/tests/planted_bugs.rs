@@ -17,7 +17,7 @@ pub(super) const BUGS: [(Bug, &str, IsolationModel, Option<IsolationModel>); 16]
     (Bug::ShowsUncommittedWrites, "G1c", ReadCommitted, None),
     (Bug::ShowsLaterSteps, "future-read", ReadCommitted, Some(ReadUncommitted)),
     (Bug::ForgetsLatestAppend, "incompatible-order", ReadCommitted, None),
-    (Bug::HidesOwnWrites, "internal", SnapshotIsolation, Some(ReadCommitted)),
+    (Bug::HidesOwnWrites, "internal", ReadCommitted, Some(ReadUncommitted)),
     (Bug::ChecksNothing, "lost-update", SnapshotIsolation, None),
     (Bug::ReadsPastItsSnapshot, "G-single", SnapshotIsolation, Some(ReadCommitted)),
     (Bug::HasLaggingReplicas, "G-nonadjacent", SnapshotIsolation, None),

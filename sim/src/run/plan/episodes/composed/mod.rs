@@ -6,9 +6,12 @@
 //! | the kind of fault and its length | `fault_kinds` |
 //! | what follows | `sequel` |
 //!
+//! Some tests of elections and locks get the few faults of `contenders` instead.
+//!
 //! Each seed makes some kinds rare and may favour one, because faults of one kind can hide the bugs that another would reveal.
 
 mod aim;
+mod contenders;
 mod fault_kinds;
 mod sequel;
 #[cfg(test)]
@@ -59,6 +62,8 @@ pub(in crate::run::plan) struct Composer<'s> {
     /// The usual timeout of a request or of a connection. It sets the pace of the episodes.
     timeout: Span,
     mean_break: Span,
+    /// No episode begins before this time.
+    calm_until: Span,
     next_id: u32,
 }
 
@@ -96,6 +101,7 @@ impl<'s> Composer<'s> {
             sole_victims: None,
             weights: fault_kinds::random_weights(&mut script),
             timeout,
+            calm_until: Span::ZERO,
             next_id: FIRST_ID,
             mean_break: mean_break.max(length.mul_div_floor(1, MAX_EPISODES)),
             script,
@@ -104,6 +110,9 @@ impl<'s> Composer<'s> {
 
     /// Returns episodes for the whole time of the faults, and their description.
     pub(in crate::run::plan) fn fill_run(&mut self) -> (FaultList, String) {
+        if let Some(description) = self.add_episodes_of_contenders() {
+            return (std::mem::take(&mut self.script.faults), description.to_owned());
+        }
         let length = self.script.cluster.chaos_length;
         let is_application = self.groups.len() > 1;
         let sole_percent = if is_application { SOLE_SERVICE_PERCENT } else { SOLE_VICTIMS_PERCENT };
@@ -143,7 +152,7 @@ impl<'s> Composer<'s> {
     /// Adds one episode after another, of which the first one after `long_at` has a long fault. Returns their number.
     fn add_series(&mut self, mut long_at: Option<Span>) -> u32 {
         let mut count = 0;
-        self.script.now = Span::ZERO;
+        self.script.now = self.calm_until;
         self.script.wait_within(self.mean_break);
         while self.script.now < self.script.cluster.chaos_length {
             let start = self.script.now;
@@ -182,9 +191,10 @@ impl<'s> Composer<'s> {
             {
                 continue;
             }
-            let turn = cluster.chaos_length.mul_div_floor(3, 4 * count).max(Span::micros(1));
+            let length = cluster.chaos_length - self.calm_until;
+            let turn = length.mul_div_floor(3, 4 * count).max(Span::micros(1));
             for number in 0..count {
-                self.script.now = turn.times(number);
+                self.script.now = self.calm_until + turn.times(number);
                 self.script.wait_within(turn);
                 self.add_episode(Some(kind), false);
             }
@@ -205,8 +215,9 @@ impl<'s> Composer<'s> {
                 return self.add_with_sequel(&planned);
             }
             // The moment may come only once, so the fault waits for it during most of the run.
-            self.script.now = Span::ZERO;
-            self.script.wait_within(start.mul_div_floor(1, 2).max(Span::micros(1)));
+            self.script.now = self.calm_until;
+            self.script
+                .wait_within((start - self.calm_until).mul_div_floor(1, 2).max(Span::micros(1)));
             self.add_with_sequel(&planned);
             return planned.length.mul_div_floor(1, 2);
         }

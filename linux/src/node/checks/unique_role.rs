@@ -1,0 +1,249 @@
+//! The check that a role has one holder: in each term, or else at each time.
+
+use super::coverage::note_own_check;
+use crate::node::life::facts::{Action, Fact};
+use crate::node::life::mixed::RunsPrograms;
+use crate::node::life::run::nodes::NodeRecord;
+use crate::node::life::run::read_node;
+use crate::node::logs::lines::{MAX_SHOWN_CHARS, escaped};
+use interregnum_core::{NodeId, ProcessId, Span};
+use interregnum_sim::check::{
+    Check, Failure, Property, PropertyCounts, PropertyKind, Report, View,
+};
+use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use std::collections::BTreeMap;
+
+/// The run goes on for this time after an overlap has become too long. Its length tells a slow leader from one that never yields.
+const WATCHED_EXCESS: Span = Span::secs(5);
+
+pub(crate) struct UniqueRole {
+    role: &'static str,
+    counts: PropertyCounts,
+    /// The first node that has taken the role in each term, and the time of that.
+    terms: BTreeMap<String, (NodeId, TrueTime)>,
+    /// The nodes that have the role without a term, each with the time at which it began.
+    holders: BTreeMap<NodeId, TrueTime>,
+    overlap: Option<Overlap>,
+    allowed_overlap: Span,
+    /// Stands in for the failure of an overlap that is too long, until its whole length is known.
+    early_failure: Option<Failure>,
+    ambiguous_line: Option<String>,
+}
+
+/// A time in which several nodes have the role.
+struct Overlap {
+    /// The first two nodes that have run with the role at once, each with the time at which it took the role.
+    rivals: [(NodeId, TrueTime); 2],
+    /// This leaves out the times in which a pause or a rest has excused them.
+    length: Span,
+    /// `None` during such a time.
+    measured_until: Option<TrueTime>,
+}
+
+impl UniqueRole {
+    pub(crate) fn property(role: &str) -> &'static Property {
+        let formula = "no two nodes take the role with the same captured text; without a capture, no two running nodes have it at once";
+        Property::interned(
+            PropertyKind::Invariant,
+            &format!("unique: {role}"),
+            "one node has the role",
+            formula,
+        )
+    }
+
+    pub(crate) fn new(role: &'static str, allowed_overlap: Span) -> Self {
+        let counts = PropertyCounts::new(Self::property(role));
+        Self {
+            role,
+            counts,
+            terms: BTreeMap::new(),
+            holders: BTreeMap::new(),
+            overlap: None,
+            allowed_overlap,
+            early_failure: None,
+            ambiguous_line: None,
+        }
+    }
+
+    fn failure(&self, [first, second]: [(NodeId, TrueTime); 2], when: &str) -> Failure {
+        let text =
+            format!("{} and {} both have the role `{}` {when}", first.0, second.0, self.role);
+        Failure::new(self.counts.property, text)
+            .because(first.1, first.0, "it takes the role")
+            .because(second.1, second.0, "it takes the role, too")
+    }
+
+    fn fail(&mut self, rivals: [(NodeId, TrueTime); 2], when: &str, report: &mut Report) {
+        self.counts.violated += 1;
+        report.fail(self.failure(rivals, when));
+    }
+
+    /// Returns true if two holders run. The run must go on until that ends, or has lasted too long.
+    fn has_rivals(&self) -> bool {
+        self.holders.keys().filter(|node| !read_node(**node, NodeRecord::is_paused)).count() > 1
+    }
+
+    /// Measures the overlap until now. Call this before each change of the holders.
+    fn measure(&mut self, now: TrueTime) {
+        if let Some(overlap) = &mut self.overlap
+            && let Some(until) = overlap.measured_until.take()
+        {
+            overlap.length = overlap.length + now.since(until);
+        }
+        let mut running = Vec::from_iter(self.holders.iter().map(|(node, since)| (*node, *since)));
+        running.retain(|(node, _)| !read_node(*node, |it| it.is_held_up(Span::nanos(now.0))));
+        running.sort_by_key(|(_, since)| *since);
+        if let [first, second, ..] = running[..] {
+            let new = Overlap { rivals: [first, second], length: Span::ZERO, measured_until: None };
+            self.overlap.get_or_insert(new).measured_until = Some(now);
+        }
+        if let Some(overlap) = &self.overlap
+            && self.early_failure.is_none()
+            && self.is_overlap_too_long()
+        {
+            self.early_failure = Some(self.failure(overlap.rivals, "at once"));
+        }
+    }
+
+    fn is_overlap_too_long(&self) -> bool {
+        let is_too_long =
+            |length| self.allowed_overlap == Span::ZERO || length > self.allowed_overlap;
+        self.overlap.as_ref().is_some_and(|overlap| is_too_long(overlap.length))
+    }
+
+    fn remove_holder(&mut self, node: NodeId, now: TrueTime, report: &mut Report) {
+        if !self.holders.contains_key(&node) {
+            return;
+        }
+        self.measure(now);
+        self.holders.remove(&node);
+        // A paused node may keep the role through many handovers between the others.
+        if !self.has_rivals() {
+            self.end_overlap(report);
+        }
+    }
+
+    /// Fails the run if the overlap was too long, and forgets it.
+    fn end_overlap(&mut self, report: &mut Report) {
+        let is_too_long = self.is_overlap_too_long();
+        let Some(overlap) = self.overlap.take() else { return };
+        if !is_too_long {
+            return;
+        }
+        let length = Span::millis(overlap.length.as_nanos().div_ceil(1_000_000).max(1));
+        let mut when = format!("at once, for {length}");
+        if self.has_rivals() {
+            when += " or more";
+        }
+        if self.allowed_overlap > Span::ZERO {
+            when += &format!("; `overlap` allows {}", self.allowed_overlap);
+        } else if !self.has_rivals() {
+            when += "; if a holder needs that time to notice its loss, allow it with `overlap`";
+        }
+        self.fail(overlap.rivals, &when, report);
+    }
+}
+
+impl<M: RunsPrograms> Check<M> for UniqueRole {
+    fn interest(&self) -> EventKinds {
+        EventKinds::of(&[EventKind::Fact, EventKind::Crashed, EventKind::Halted, EventKind::Paused])
+    }
+
+    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
+        let Some(ProcessId { node, .. }) = event.process() else { return };
+        if event.kind() == EventKind::Paused {
+            return self.measure(view.now());
+        }
+        let Event::Fact { fact, .. } = *event else {
+            return self.remove_holder(node, view.now(), report);
+        };
+        let now = view.now();
+        let Some(Fact(action)) = M::as_fact(fact) else { return };
+        let version = read_node(node, |record| record.version().clone());
+        let mut roles = version.program.roles.iter();
+        let Some(own) = roles.find(|role| role.name == self.role) else { return };
+        match action {
+            Action::Printed(line) if own.is_ambiguous(line.text()) => {
+                self.ambiguous_line.get_or_insert_with(|| escaped(line.text(), MAX_SHOWN_CHARS));
+            }
+            Action::TookTerm { role, term } if *role == self.role => {
+                let first = *self.terms.entry(term.clone()).or_insert((node, now));
+                self.holders.remove(&node);
+                if first.0 != node {
+                    let mut when = format!("with `{}`", escaped(term, MAX_SHOWN_CHARS));
+                    if !term.contains(|it: char| it.is_ascii_digit()) {
+                        when += "; if that text is no term, begin its group in `begins` with `(?:`";
+                    }
+                    self.fail([first, (node, now)], &when, report);
+                }
+            }
+            Action::ChangedRole { name, has_role } if *name == self.role => {
+                if *has_role {
+                    self.counts.exercised(now);
+                    note_own_check();
+                    self.holders.insert(node, now);
+                } else {
+                    self.remove_holder(node, now, report);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn watches_steps(&self) -> bool {
+        true
+    }
+
+    fn after_step(&mut self, _: ProcessId, view: View<'_, M>, report: &mut Report) {
+        if self.holders.len() < 2 {
+            return;
+        }
+        self.measure(view.now());
+        let limit = self.allowed_overlap + WATCHED_EXCESS;
+        if self.overlap.as_ref().is_some_and(|overlap| overlap.length >= limit) {
+            self.end_overlap(report);
+        }
+    }
+
+    fn settled(&self) -> bool {
+        !self.has_rivals()
+    }
+
+    fn needs_overtime(&self, now: TrueTime) -> bool {
+        let is_excused =
+            |record: &NodeRecord| !record.is_paused() && record.is_held_up(Span::nanos(now.0));
+        let is_undecided = |overlap: &Overlap| {
+            let unmeasured = overlap.measured_until.map(|until| now.since(until));
+            unmeasured.is_some_and(|time| overlap.length + time <= self.allowed_overlap)
+        };
+        self.has_rivals()
+            && (self.overlap.as_ref().is_some_and(is_undecided)
+                || self.holders.keys().any(|node| read_node(*node, is_excused)))
+    }
+
+    fn held_back(&self) -> Option<&Failure> {
+        self.early_failure.as_ref()
+    }
+
+    fn judge_so_far(&mut self, view: View<'_, M>, report: &mut Report) {
+        self.measure(view.now());
+        self.end_overlap(report);
+    }
+
+    fn finish(&mut self, view: View<'_, M>, report: &mut Report) {
+        self.judge_so_far(view, report);
+        if let Some(line) = &self.ambiguous_line {
+            report.untested(format!(
+                "the line `{line}` matches both `begins` and `ends` of the role `{}`; make one of them more exact",
+                self.role
+            ));
+        } else if self.counts.exercised == 0 {
+            report.untested(format!("no line matched `begins` of the role `{}`", self.role));
+        }
+    }
+
+    fn tallies(&self) -> Vec<PropertyCounts> {
+        vec![self.counts.clone()]
+    }
+}

@@ -1,0 +1,108 @@
+//! Roles without terms, and locks that can be lost.
+
+use super::commands::{calm, with_leaders};
+use super::*;
+
+/// Node 0 leads from 1 s on for this many seconds, and node 1 from 2 s on.
+fn late_resignation(seconds: &str) -> String {
+    format!(
+        "(if [ {{index}} = 0 ]; then sleep 1; echo leads; sleep {seconds}; echo follows; else sleep 2; echo leads; fi) &"
+    )
+}
+
+#[test]
+fn a_unique_role_may_overlap_for_the_time_that_its_test_allows() {
+    let run = |seconds, role, code| {
+        with_leaders(&late_resignation(seconds), role).run_with(
+            2,
+            json!({ "duration": "2500ms" }),
+            code,
+        )
+    };
+    run("2.5", json!({ "overlap": "2s" }), 0);
+    assert_has(&run("2.5", json!({}), 1), "at once, for 1.");
+    assert_has(&run("4.5", json!({ "overlap": "2s" }), 1), "`overlap` allows 2s");
+    assert_has(&run("99", json!({ "overlap": "2s" }), 1), "or more");
+}
+
+#[test]
+fn a_role_expires_after_the_last_line_that_begins_it() {
+    let script = "(sleep $((4 * {index})); for n in 1 2 3; do echo leads; sleep 1; done) &";
+    let run = |time, code| {
+        let role = json!({ "ends": null, "expires_after": time });
+        with_leaders(script, role).run_with(2, json!({ "duration": "7s" }), code)
+    };
+    run("1500ms", 0);
+    assert_has(&run("2500ms", 1), "`leader` at once");
+}
+
+#[test]
+fn times_of_a_role_that_can_have_no_effect_are_refused() {
+    for (role, expected) in [
+        (json!({ "ends": null }), "nothing ends this role"),
+        (json!({ "unique": false, "overlap": "1s" }), "a limit for a unique role"),
+        (json!({ "begins": r"leads (\d)", "overlap": "1s" }), "terms are compared"),
+    ] {
+        assert_has(&with_leaders("", role).run_with(2, calm(), 2), expected);
+    }
+}
+
+#[test]
+fn with_full_recovery_a_role_is_required_while_enough_nodes_run() {
+    let script = "[ {index} != 0 ] || echo leads; (while sleep 0.5; do :; done) &";
+    let folder = with_leaders(script, json!({ "required_within": "2s" }));
+    let crash = json!({ "at": "100ms", "for": "4s", "crash": { "target": "db-0" } });
+    let scenario = json!({ "faults": [crash], "calm": { "healed": [0, 1, 2] } });
+    folder.edit("p.json", |file| {
+        file["servers"][0]["count"] = 3.into();
+        file["servers"][0]["needs"] = 2.into();
+    });
+    folder.run_with(3, scenario.clone(), 0);
+    folder.edit("p.json", |file| file["recovers_fully"] = "2s".into());
+    assert_has(&folder.run_with(3, scenario.clone(), 1), "has the role `leader` since");
+    folder.edit("p.json", |file| file["servers"][0]["needs"] = 3.into());
+    folder.run_with(3, scenario, 0);
+}
+
+/// The clients take turns by the clock: each may get the lock only in one second of four. It reports
+/// the loss of the lock after this many seconds.
+fn with_lock_lost_after(seconds: f64) -> Folder {
+    let script = r#"$| = 1;
+        while (<STDIN>) {
+            my ($src) = /"src":"(\w+)"/; my ($id) = /"msg_id":(\d+)/; my ($type) = /"type":"(\w+)"/;
+            my $reply = sub { print qq({"src":"","dest":"$src","body":{"type":$_[0],"in_reply_to":$id}}\n) };
+            if ($type ne "acquire") { $reply->(qq("${type}_ok")); next }
+            if (time % 4 != 2 * $ARGV[0]) { $reply->('"error","code":11'); next }
+            $reply->('"acquire_ok"'); print STDERR "granted\n";
+            unless (fork) { select undef, undef, undef, $ARGV[1]; $reply->('"lock_lost"'); exit }
+        }"#;
+    let folder = Folder::with_client(&["perl", "-e", script, "{index}", &seconds.to_string()]);
+    folder.edit("p.json", |file| file["client"]["count"] = 2.into());
+    folder
+}
+
+#[test]
+#[ignore = "needs several seconds"]
+fn a_lock_ends_when_its_client_reports_the_loss() {
+    let scenario = json!({ "duration": "20s", "workload": { "name": "lock" } });
+    with_lock_lost_after(0.8).run_with(3, scenario.clone(), 0);
+    assert_has(
+        &with_lock_lost_after(3.5).run_with(3, scenario, 1),
+        "hold the lock at the same time",
+    );
+}
+
+#[test]
+#[ignore = "needs several seconds"]
+fn a_paused_client_may_report_the_loss_of_its_lock_afterwards() {
+    let after_grant = json!({ "seam": "print:granted" });
+    let pause =
+        json!({ "at": "0s", "for": "3s", "pause": { "target": "client" }, "when": after_grant });
+    let workload = json!({ "name": "lock", "lease": "20s", "pause": "400ms" });
+    let scenario = json!({ "duration": "6s", "workload": workload, "faults": [pause] });
+    with_lock_lost_after(0.8).run_with(3, scenario.clone(), 0);
+    assert_has(
+        &with_lock_lost_after(99.0).run_with(3, scenario, 1),
+        "hold the lock at the same time",
+    );
+}
