@@ -1,9 +1,11 @@
 //! Changes of the content of a file. Callers keep all offsets within `MAX_FILE_BYTES`.
 
 use crate::content::{BLOCK_BYTES, sectors_of};
-use crate::records::{Area, Body, FileId, Layer, RANGE_VOLUME, SECTOR_BYTES, Sector, Size};
-use crate::{Content, Full, Level, Store, index};
-use interregnum_core::DiskPlace;
+use crate::records::{
+    Area, Body, FileId, Layer, OpenCut, RANGE_VOLUME, SECTOR_BYTES, Sector, Size,
+};
+use crate::{Content, Full, Inode, Level, Store, index};
+use interregnum_core::{DiskPlace, DiskSlot};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -167,24 +169,41 @@ impl Store {
             return Ok(());
         }
         if let Some(area) = new_area {
-            self.begin_layer(file, area, length / SECTOR_BYTES);
+            let is_unwritten = self.is_unwritten(file, length);
+            self.begin_layer(file, area, length);
+            // Linux clears the rest of the page that it cuts, so the next sync writes it although an earlier one has failed.
+            let number = length / SECTOR_BYTES;
+            if is_unwritten
+                && let Some(sector) = self.inode(file).content.sectors.get(&number).cloned()
+            {
+                let start = number * SECTOR_BYTES;
+                let bytes = start..start + sector.bytes.len() as u64;
+                self.record_sector(file, file.volume(), sector, bytes, false, self.subject(file));
+            }
         }
         self.record_length(file, file.volume(), self.subject(file));
         Ok(())
     }
 
-    fn begin_layer(&mut self, file: FileId, area: Area, first_sector: u64) {
+    fn begin_layer(&mut self, file: FileId, area: Area, length: u64) {
+        let first_sector = length / SECTOR_BYTES;
+        let kept_count = length.div_ceil(SECTOR_BYTES);
+        let cut = OpenCut { length, serial: self.last_serial + 1 };
+        let open_cut = (kept_count > first_sector).then_some(cut);
         let inode = self.inode_mut(file);
-        let mut unused = Vec::new();
-        while let Some(layer) = inode.layers.pop_if(|layer| layer.first_sector >= first_sector) {
-            unused.push(layer.area.sectors_from(0));
-        }
-        let below = inode.layers.last().cloned();
-        if let Some(layer) = &below {
-            unused.push(layer.area.sectors_from(first_sector));
+        let mut unused = inode.drop_layers_from(kept_count);
+        // Otherwise a file that is cut within the same sector again and again would keep all its layers.
+        let is_durable = |cut: OpenCut| inode.synced_through >= Some(cut.serial);
+        if let Some(top) = inode.layers.last().cloned()
+            && top.first_sector == first_sector
+            && top.open_cut.is_some_and(is_durable)
+        {
+            inode.layers.pop();
+            unused.extend(inode.drop_layers_from(first_sector));
+            inode.push_layer(top.area, first_sector, top.stump.clone(), None);
         }
         let stump = inode.content.sectors.get(&first_sector).cloned();
-        inode.layers.push(Arc::new(Layer { area, first_sector, stump, below }));
+        inode.push_layer(area, first_sector, stump, open_cut);
         for slots in unused {
             self.disk.erase_after_sync(self.disk.group_of(file), file.volume(), slots);
         }
@@ -218,6 +237,29 @@ impl Store {
         let after = inode.content.used_bytes();
         self.used_bytes = self.used_bytes + after - before;
         result
+    }
+}
+
+impl Inode {
+    /// Forgets the places of the sectors from this one on. Returns their slots.
+    fn drop_layers_from(&mut self, sector: u64) -> Vec<Range<DiskSlot>> {
+        let mut unused = Vec::new();
+        while let Some(layer) = self.layers.pop_if(|layer| layer.first_sector >= sector) {
+            unused.push(layer.area.sectors_from(0));
+        }
+        unused.extend(self.layers.last().map(|layer| layer.area.sectors_from(sector)));
+        unused
+    }
+
+    pub(crate) fn push_layer(
+        &mut self,
+        area: Area,
+        first_sector: u64,
+        stump: Option<Sector>,
+        open_cut: Option<OpenCut>,
+    ) {
+        let below = self.layers.last().cloned();
+        self.layers.push(Arc::new(Layer { area, first_sector, stump, open_cut, below }));
     }
 }
 

@@ -130,7 +130,8 @@ impl Inode {
     fn new(id: FileId, attributes: Attributes) -> Self {
         let details =
             Details { number: id.0, changed: attributes.modified, extended: Arc::default() };
-        let layer = Layer { area: Area(id.0), first_sector: 0, stump: None, below: None };
+        let layer =
+            Layer { area: Area(id.0), first_sector: 0, stump: None, open_cut: None, below: None };
         Self {
             attributes,
             content: Content::default(),

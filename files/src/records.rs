@@ -94,8 +94,19 @@ pub(crate) struct Layer {
     pub(crate) first_sector: u64,
     /// What the truncation has left of that sector. It counts until the area has the sector.
     pub(crate) stump: Option<Sector>,
+    /// `Some` if the stump may have unsynced bytes. A recovery then cuts the sector of the lower layers instead, because the
+    /// truncation can survive without those bytes.
+    pub(crate) open_cut: Option<OpenCut>,
     /// Records share the lower layers, so the cost of a truncation does not grow with their number.
     pub(crate) below: Option<Arc<Layer>>,
+}
+
+/// A truncation within a sector.
+#[derive(Clone, Copy)]
+pub(crate) struct OpenCut {
+    pub(crate) length: u64,
+    /// The stump is durable once the file is synced through this serial number.
+    pub(crate) serial: u64,
 }
 
 impl StableHash for Layer {

@@ -1,7 +1,7 @@
 //! Builds the content of each file from the records that the disk has kept.
 
 use crate::content::sectors_of;
-use crate::records::{Area, Body, FileId, Kind, Record, SECTOR_BYTES, Sector, Source};
+use crate::records::{Area, Body, FileId, Kind, Layer, Record, SECTOR_BYTES, Sector, Source};
 use crate::recovery::{Found, Slots};
 use crate::{Inode, Level, Store, index};
 use rand_chacha::ChaCha8Rng;
@@ -94,18 +94,8 @@ impl Inode {
             self.layers.reverse();
             newest = Some((record.serial, record.time));
         }
-        for layer in &self.layers {
-            // The first layer of a first file lies on top of its first content.
-            if layer.area != Area(file.0) {
-                self.content.resize(layer.first_sector * SECTOR_BYTES);
-            }
-            if let Some(stump) = &layer.stump {
-                let mut stump = stump.clone();
-                if !matches!(stump.source, Source::Damage | Source::Unreadable) {
-                    stump.source = Source::Write;
-                }
-                self.content.sectors.insert(layer.first_sector, stump);
-            }
+        for layer in std::mem::take(&mut self.layers) {
+            self.apply_truncation(file, &layer);
             let sectors = layer.area.sectors_from(0);
             for (slot, found) in slots.within(file.volume(), sectors.clone()) {
                 if let Some(record) = found.record() {
@@ -121,6 +111,26 @@ impl Inode {
             self.details.changed = self.details.changed.max(time);
         }
         length
+    }
+
+    /// Cuts the content of the lower layers, and puts a layer on top of them.
+    fn apply_truncation(&mut self, file: FileId, layer: &Layer) {
+        let Layer { area, first_sector, open_cut, .. } = *layer;
+        let mut stump = layer.stump.clone();
+        if let Some(cut) = open_cut {
+            self.content.resize(cut.length);
+            stump = self.content.sectors.get(&first_sector).cloned();
+        } else if area != Area(file.0) {
+            // Only the first layer of a first file lies on top of its first content.
+            self.content.resize(first_sector * SECTOR_BYTES);
+            if let Some(mut sector) = stump.clone() {
+                if !matches!(sector.source, Source::Damage | Source::Unreadable) {
+                    sector.source = Source::Write;
+                }
+                self.content.sectors.insert(first_sector, sector);
+            }
+        }
+        self.push_layer(area, first_sector, stump, open_cut);
     }
 
     /// Makes up the appended bytes that the length counts, but the disk lacks. At the level POSIX, `seed` chooses between zeros

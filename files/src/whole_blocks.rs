@@ -1,7 +1,7 @@
 //! Keeps a power failure from tearing the first write to a block.
 
 use crate::content::BLOCK_BYTES;
-use crate::records::{Body, FileId, Record, SECTOR_BYTES};
+use crate::records::{Body, Record, SECTOR_BYTES};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Marks further unsynced changes as lost, so that the first write to a block survives whole or not at all, and so that a file
@@ -27,31 +27,7 @@ pub fn lose_whole_blocks(changes: &[Option<Record>], is_lost: &mut [bool]) {
         };
         *is_lost |= lost_blocks.contains(&needed_block);
     }
-    lose_truncations_of_lost_blocks(changes, is_lost, &lost_blocks);
     lose_blocks_of_lost_truncations(changes, is_lost);
-}
-
-/// A truncation carries the rest of the sector that it cuts. If the block is lost, that stump must not survive alone.
-fn lose_truncations_of_lost_blocks(
-    changes: &[Option<Record>],
-    is_lost: &mut [bool],
-    lost_blocks: &BTreeSet<(FileId, u64)>,
-) {
-    // Each later record of length has the stump too, until another truncation cuts it off.
-    let mut lost_stumps = BTreeMap::new();
-    for (record, is_lost) in changes.iter().zip(is_lost) {
-        let Some(Record { body: Body::Length { file, top_layer, .. }, .. }) = record else {
-            continue;
-        };
-        let cut = top_layer.first_sector * SECTOR_BYTES;
-        if lost_stumps.get(file).is_some_and(|start| *start >= cut) {
-            lost_stumps.remove(file);
-        }
-        if top_layer.stump.is_some() && lost_blocks.contains(&(*file, cut / BLOCK_BYTES)) {
-            lost_stumps.entry(*file).or_insert(cut);
-        }
-        *is_lost |= lost_stumps.contains_key(file);
-    }
 }
 
 /// A truncation can end a file within a hole. If it is lost, so is the part of a later write that lies beyond it. The part

@@ -1,6 +1,7 @@
 //! Compares power failures at the level Linux with the rules of the manual, after random writes, truncations, syncs and kills.
 
 use super::*;
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 const SECTOR: usize = 512;
@@ -154,6 +155,26 @@ fn a_truncation_does_not_keep_a_part_of_the_lost_first_write_to_its_block() {
         kept_count += u32::from(found.len() == 1_100);
     }
     assert!(kept_count > 0);
+}
+
+#[test]
+fn a_truncation_can_survive_without_the_write_before_it() {
+    let mut found = BTreeSet::new();
+    for seed in 0..100 {
+        let mut computer = Computer::new(Level::Linux, seed);
+        // The earlier truncations are within the same sector, and durable.
+        for value in 1..=3 {
+            computer.write("a", 0, &[value; 300]);
+            computer.resize("a", 200);
+            computer.sync("a");
+        }
+        computer.write("a", 0, &[4; 100]);
+        computer.resize("a", 100);
+        computer.lose_power();
+        let bytes = computer.content("a").unwrap();
+        found.insert((bytes[0], bytes.len()));
+    }
+    assert_eq!(found, BTreeSet::from([(3, 100), (3, 200), (4, 100), (4, 200)]));
 }
 
 fn check_power_failures(seeds: Range<u64>) {
