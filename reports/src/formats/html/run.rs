@@ -99,7 +99,7 @@ pub(super) fn article(
             }
             @if explanation.reduced.is_none() { (command("To repeat this run", &run.replay)) }
             @if let Some(markup) = after_story { (markup) }
-            (folded_parts(run, &explanation, prefix))
+            (further_parts(run, &explanation, prefix))
             @if let Some(reduced) = &explanation.reduced {
                 (details(&reduced.run, reduced.nodes, names, scenario, steps))
                 details.original {
@@ -114,7 +114,7 @@ pub(super) fn article(
     }
 }
 
-/// Shows what is wrong, and the story. Shows the steps if their addresses have a prefix.
+/// Shows what is wrong, and the story. Without a story, it shows the steps if their addresses have a prefix.
 fn failure(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Markup {
     let outcome = &explanation.explained(run).outcome;
     let Some(violation) = &outcome.violation else { return html! {} };
@@ -126,9 +126,7 @@ fn failure(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Ma
         (cycle::figure(outcome))
         @if let Some(story) = &explanation.story { (player::player(story, outcome)) }
         @if let Some(defect) = explanation.defect.as_ref().filter(|it| !it.is_empty()) { p { "The planted bug: " (defect) "." } }
-        @if explanation.is_told_by_story {
-            @if let Some(prefix) = prefix { (spacetime::steps(explanation, prefix)) }
-        } @else {
+        @if !explanation.is_told_by_story {
             (faults(explanation))
             @if let Some(prefix) = prefix { (spacetime::steps(explanation, prefix)) }
             (leads(explanation, prefix))
@@ -137,12 +135,14 @@ fn failure(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Ma
     }
 }
 
-/// Shows the parts of a failure that its story leaves out, and the definition of the property.
-fn folded_parts(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Markup {
+/// Shows the parts of a failure that its story leaves out, and the definition of the property. The steps can fill
+/// several screens, so they follow the invariants.
+fn further_parts(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Markup {
     let outcome = &explanation.explained(run).outcome;
     let Some(violation) = &outcome.violation else { return html! {} };
     html! {
         @if explanation.is_told_by_story {
+            @if let Some(prefix) = prefix { (spacetime::steps(explanation, prefix)) }
             details { summary { "All faults, and further leads" } (faults(explanation)) (leads(explanation, prefix)) }
         }
         @if violation.has_definition() {
