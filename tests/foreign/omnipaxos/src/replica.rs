@@ -60,7 +60,8 @@ impl fmt::Debug for Replica {
 
 impl Machine for Replica {
     type Config = Config;
-    type Message = (Stamp, Printed<Message<Command>>);
+    /// The number is the version with which the receiver has booted, as far as the sender knows.
+    type Message = (Stamp, u64, Printed<Message<Command>>);
     type Timer = ();
     type Record = Arc<State>;
     type Ticket = ();
@@ -97,15 +98,17 @@ impl Machine for Replica {
 
     fn step(&mut self, config: &Config, input: Input<Self>, cx: &mut Context<'_, Self>) {
         match input {
-            Input::Message { from, message: (stamp, Printed(message)) } => {
+            Input::Message { from, message: (stamp, receiver_version, Printed(message)) } => {
                 let heard = &mut self.heard[from.node];
                 if stamp.0 > heard.0 {
                     self.paxos.reconnected(pid(from.node));
                 }
-                // Like TCP: nothing twice, nothing out of order, nothing from an earlier session.
+                // Like TCP: nothing twice, nothing out of order, nothing from or for an earlier session.
                 if stamp > *heard {
                     *heard = stamp;
-                    self.paxos.handle_incoming(message);
+                    if receiver_version == self.sent.0 {
+                        self.paxos.handle_incoming(message);
+                    }
                 }
             }
             Input::Timer(()) => {
@@ -129,7 +132,7 @@ impl Machine for Replica {
         while let Some((_, message)) = self.held.pop_front_if(|(after, _)| *after <= safe.version) {
             let to = NodeId(u8::try_from(message.get_receiver() - 1).expect("a node"));
             self.sent.1 += 1;
-            cx.send(ProcessId::main(to), (self.sent, Printed(message)));
+            cx.send(ProcessId::main(to), (self.sent, self.heard[to].0, Printed(message)));
         }
         for Command(id) in safe.decided.iter().skip(self.answered) {
             cx.reply(*id, self.answered as u64);

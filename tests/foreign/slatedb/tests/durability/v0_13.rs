@@ -42,8 +42,8 @@ const OTHER_LOSS: &str = "logged in a new object";
 fn random_faults_find_the_loss() {
     simulation()
         .lasting(programs::FAULT_TIME)
-        .known_failures([COLLECTED_FENCE, COLLECTED_MANIFEST, COMPACTOR_PANIC, OTHER_LOSS])
-        .assert_holds(0..40);
+        .known_failures([COLLECTED_FENCE, COLLECTED_MANIFEST, OTHER_LOSS])
+        .assert_holds(0..60);
 }
 
 #[test]
