@@ -155,10 +155,20 @@ fn a_lasting_fault_explains_that_nobody_is_served_unless_it_hits_a_clock() {
     }
 }
 
-/// Each client acquires the lock once, and then tries to release it for ever.
+/// Each client acquires the lock once, and then tries to release it for ever. If the last one does so late in the calm phase, the
+/// run ends before the outage is too long.
 #[test]
-fn a_server_that_stops_giving_results_after_its_recovery_fails() {
-    for outcome in run(Variant::RefusesReleases, &without_faults("lock"), 2) {
-        assert!(outcome.violation.unwrap().what.starts_with("no request has a result"));
+fn a_server_that_stops_giving_results_after_its_recovery_never_passes() {
+    let scenario = without_faults("lock");
+    let mut failure_count = 0;
+    for outcome in run(Variant::RefusesReleases, &scenario, 2) {
+        if let Some(violation) = &outcome.violation {
+            assert!(violation.what.starts_with("no request has a result"), "{violation:?}");
+            failure_count += 1;
+        } else {
+            assert_eq!(judge(&scenario, &outcome).verdict, Verdict::Inconclusive);
+            assert!(outcome.caveats.iter().any(|it| it.what.contains("no `release`")));
+        }
     }
+    assert!(failure_count > 0);
 }
