@@ -108,7 +108,9 @@ impl CheckRule<Process> for DetectionCheck {
             }
             Event::FaultBegan {
                 index,
-                kind: "delay" | "hold" | "clog" | "slow" | "slow_disk" | "hung_disk" | "clock_rate",
+                kind:
+                    "delay" | "hold" | "clog" | "withheld-replies" | "slow" | "slow_disk" | "hung_disk"
+                    | "clock_rate",
                 ..
             } => {
                 self.timing_faults.insert(index);

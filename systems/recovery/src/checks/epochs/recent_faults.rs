@@ -48,7 +48,9 @@ impl RecentFaults {
                 let disturbance = match kind {
                     // A partition counts by the messages that it drops. The other two must do no harm.
                     "partition" | "duplication" | "clock_step" => return,
-                    "delay" | "hold" | "clog" | "slow" | "clock_rate" => Disturbance::Timing,
+                    "delay" | "hold" | "clog" | "withheld-replies" | "slow" | "clock_rate" => {
+                        Disturbance::Timing
+                    }
                     _ => Disturbance::Other,
                 };
                 self.lasting.insert(index, (disturbance, nodes));
