@@ -165,7 +165,7 @@ const MARIADB: Example = Example {
 };
 
 const ELECTION: Example = Example {
-    files: files_in!("examples/programs/election/": "README.md", "programs.json", "candidate.py", "store.py", "start-redis"),
+    files: files_in!("examples/programs/election/": "README.md", "programs.json", "absence.json", "candidate.py", "store.py", "start-redis"),
     packages: "python3-redis redis-server",
     workload: None,
 };
