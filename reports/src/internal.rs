@@ -11,5 +11,4 @@ pub use crate::formats::terminal::overview::changes_since;
 pub use crate::formats::terminal::run::whole_story;
 pub use crate::results::distribution::Distributions;
 pub use crate::tables::baseline::Baseline;
-#[cfg(feature = "command")]
 pub use crate::tables::overview::RETRY_FILE;

@@ -179,6 +179,7 @@ impl Distribution {
     }
 
     /// Returns the label of a histogram's bar.
+    #[cfg(feature = "command")]
     pub(crate) fn format_range(&self, from: u64, width: u64) -> String {
         let is_whole = self.unit == MeasureUnit::Ppm && from >= 1_000_000;
         if width == 1 || is_whole {

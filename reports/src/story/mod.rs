@@ -28,13 +28,14 @@ use interregnum_sim::run::outcome::{Outcome, as_hex};
 use node_names::{Names, NodeNames};
 use scene::{LinkChange, NodeStates};
 use schemars::JsonSchema;
-use selection::{Offer, REPEAT, rank_whole_run, select};
+use selection::{Offer, rank_whole_run, select};
 use serde::{Deserialize, Serialize};
 use words::Words;
 
 /// The most moments that a stored story has.
 pub(crate) const MAX_MOMENTS: usize = 300;
 /// The most moments of a series that a short story tells one by one.
+#[cfg(feature = "command")]
 const MAX_UNFOLDED: usize = 2;
 
 /// The story of one run.
@@ -215,6 +216,7 @@ impl Story {
     }
 
     /// Returns the most important moments whose sizes add up to at most `room`, oldest first.
+    #[cfg(feature = "command")]
     pub(crate) fn shortened(&self, room: usize, size: &dyn Fn(&Moment) -> usize) -> Vec<Moment> {
         let mut offers = Vec::from_iter(self.moments.iter().cloned().map(Offer::of));
         rank_whole_run(&mut offers);
@@ -223,7 +225,7 @@ impl Story {
         let has_series = self.moments.iter().any(|moment| moment.series.is_some());
         if has_series {
             for offer in &mut offers {
-                offer.rank.take_if(|rank| *rank > REPEAT + MAX_UNFOLDED);
+                offer.rank.take_if(|rank| *rank > selection::REPEAT + MAX_UNFOLDED);
             }
         }
         select(&offers, room, size)

@@ -4,7 +4,7 @@ use super::fault_kinds::{ends_processes, is_instant, only_stops};
 use super::node_names::{Names, fold_runs_of_nodes};
 use super::processes::ProcessChange;
 use super::values::round_times;
-use super::{Moment, Repeats, Story};
+use super::{Moment, Repeats};
 use crate::formatting::{format_count, format_length, format_number, format_time, three_digits};
 use interregnum_core::{NodeId, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{HighlightKind, HolderTerm, RoleLane};
@@ -176,7 +176,8 @@ impl Words<'_> {
             details.extend(files.once.then(|| "once".to_owned()));
         }
         if let Some(only) = kind.message_filter() {
-            let peer = only.peer.as_ref().and_then(|peer| self.target(peer));
+            let peer = only.peer.as_ref().filter(|peer| **peer != Target::All);
+            let peer = peer.and_then(|peer| self.target(peer));
             details.extend(peer.map(|peer| format!("only with {peer}")));
             let class = only.class.as_ref().filter(|_| fault.named_kind().is_none());
             details.extend(class.map(|class| format!("only for messages of the class `{class}`")));
@@ -296,7 +297,8 @@ pub(super) fn outages(series: &[Outage]) -> String {
 }
 
 /// Sums up a run whose story is not whole.
-pub(crate) fn totals(story: &Story, outcome: &Outcome) -> String {
+#[cfg(feature = "command")]
+pub(crate) fn totals(story: &super::Story, outcome: &Outcome) -> String {
     let lanes = story.lanes(outcome);
     let mut totals = vec![format_count(story.fault_count, "fault") + " with an effect"];
     totals.retain(|_| story.fault_count > 0);
