@@ -88,6 +88,17 @@ fn changes_stay_on_the_simulated_disk_and_no_link_leads_out() {
 }
 
 #[test]
+fn the_result_names_a_changed_file_with_hard_links_and_the_runs_stay_those_of_a_copy() {
+    let folder = Folder::with_root("echo second >>/etc/db.conf", json!({}));
+    let run = || folder.run("run s.json --programs p.json", 0).stdout;
+    assert!(!run().contains("hard links"));
+    let fingerprints = folder.fingerprints();
+    fs::hard_link(folder.0.path().join("root/etc/db.conf"), folder.0.path().join("link")).unwrap();
+    assert_has(&run(), "has changed `/etc/db.conf`, which has hard links");
+    assert_eq!(folder.fingerprints(), fingerprints);
+}
+
+#[test]
 fn a_preparation_can_replace_a_folder_of_the_root() {
     let prepare = "rm -r /usr/share/db /srv; mkdir /srv; mkdir /usr/share/db; echo new >/usr/share/db/new; echo second >>/absolute";
     let script =

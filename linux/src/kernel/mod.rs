@@ -167,6 +167,15 @@ pub(crate) fn signal_name(number: c_int) -> String {
     }
 }
 
+/// An act of a program whose effect may differ from that on its real computer. The result of the run names it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Departure {
+    /// Each file seems to belong to the process that asks, which matters only if a node has several users.
+    OtherUser,
+    /// The file at this path of the root folder has further names, which do not show its change.
+    BrokenHardLink(String),
+}
+
 /// The kernel of one life of a node. Dropping it kills all its processes.
 pub(crate) struct Kernel {
     pub(crate) net: Network,
@@ -188,8 +197,8 @@ pub(crate) struct Kernel {
     /// The nodes without a host name in this step, and those whose name a program has missed.
     pub(crate) unknown_names: NodeSet,
     pub(crate) missed_names: NodeSet,
-    /// True if a process has become another user in this step.
-    pub(crate) has_changed_user: bool,
+    /// Those of this step.
+    pub(crate) departures: Vec<Departure>,
     /// The socket of the name server, unless a program has taken its port.
     name_server: Option<c_int>,
     /// The true time of the present step.
@@ -268,7 +277,7 @@ impl Kernel {
             rest_places: None,
             unknown_names: NodeSet::EMPTY,
             missed_names: NodeSet::EMPTY,
-            has_changed_user: false,
+            departures: Vec::new(),
             name_server: None,
             call_count: 0,
             crash_count: 0,

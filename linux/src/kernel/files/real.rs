@@ -59,6 +59,8 @@ pub(super) struct RealEntry {
     pub(super) size: u64,
     pub(super) modified: WallTime,
     pub(super) link_target: Option<Name>,
+    /// True if the real file has several names. A copy of its folder need not keep that, so no run may depend on it.
+    pub(super) has_hard_links: bool,
     children: BTreeMap<Name, Option<RealId>>,
 }
 
@@ -233,6 +235,7 @@ impl RealFiles {
             size: metadata.len(),
             modified: FIRST_TIME,
             link_target: None,
+            has_hard_links: metadata.is_file() && metadata.nlink() > 1,
             children: BTreeMap::new(),
         };
         if metadata.is_symlink() {

@@ -6,6 +6,7 @@
 use super::Files;
 use super::real::{Origin, RealId};
 use super::tree::{Node, Tree};
+use crate::kernel::Departure;
 use crate::kernel::Kernel;
 use crate::kernel::call::Outcome;
 use interregnum_files::{FIRST_TIME, FileId, FirstFiles, Kind, Name};
@@ -135,6 +136,10 @@ impl Kernel {
     /// Turns a file of the root folder into an own one. Only the mappings that it has so far keep its old content.
     pub(super) fn make_changeable(&mut self, node: Node) -> Outcome<Node> {
         let Node::Real(real) = node else { return Ok(node) };
+        if self.files.tree.is_of_root(node) && self.files.tree.real.entry(real).has_hard_links {
+            let path = String::from_utf8_lossy(&self.path_of(node)).into_owned();
+            self.departures.push(Departure::BrokenHardLink(path));
+        }
         let files = &mut self.files;
         let entry = files.tree.real.entry(real);
         let file = match &entry.link_target {

@@ -3,6 +3,7 @@
 //! They decide what a process may become, but do not separate processes: each file seems to belong to the process that asks.
 
 use super::Pid;
+use crate::kernel::Departure;
 use crate::kernel::call::{Call, Outcome};
 use crate::kernel::{Kernel, USER};
 use libc::*;
@@ -214,7 +215,9 @@ fn change_ids(kernel: &mut Kernel, call: &Call, wanted: Ids) -> Outcome {
     let user = own.owner().user;
     own.change(call.number, wanted)?;
     let has_changed = own.owner().user != user;
-    kernel.has_changed_user |= has_changed;
+    if has_changed {
+        kernel.departures.push(Departure::OtherUser);
+    }
     Ok(0)
 }
 

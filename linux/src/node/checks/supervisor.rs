@@ -1,6 +1,7 @@
 //! The check that watches all programs of a run. It sees only what has taken effect, so it also writes their logs.
 
 use super::recovery;
+use crate::kernel::Departure;
 use crate::node::life::facts::{Action, Fact, describe_start};
 use crate::node::life::mixed::RunsPrograms;
 use crate::node::life::run::read_run;
@@ -104,20 +105,24 @@ impl Supervisor {
     }
 }
 
-/// Each file seems to belong to the process that asks, which matters only if a node has several users.
-fn note_changes_of_users(report: &mut Report) {
-    let mut kinds = BTreeSet::new();
+fn note_departures(report: &mut Report) {
+    let mut departures = BTreeSet::new();
     read_run(|run| {
         for (node, record) in run.nodes.iter() {
-            if record.has_changed_user() {
-                kinds.insert(kind_of(node));
+            for departure in record.departures() {
+                departures.insert((kind_of(node), departure.clone()));
             }
         }
     });
-    for kind in kinds {
-        report.note(format!(
-            "`{kind}` has changed its user, and a missing `chown` would go unnoticed, because files have no owners here"
-        ));
+    for (kind, departure) in departures {
+        report.note(match departure {
+            Departure::OtherUser => format!(
+                "`{kind}` has changed its user, and a missing `chown` would go unnoticed, because files have no owners here"
+            ),
+            Departure::BrokenHardLink(path) => format!(
+                "`{kind}` has changed `{path}`, which has hard links in the root folder; as in a container, its other names keep the old file"
+            ),
+        });
     }
 }
 
@@ -177,7 +182,7 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
             recovery::judge(&server, report);
         }
         self.note_vacant_roles(report);
-        note_changes_of_users(report);
+        note_departures(report);
         for (node, ending) in read_run(|run| run.recovery.fatal_endings().clone()) {
             report.note(format!(
                 "{} {ending}; that is no failure only because it may be restarted",

@@ -323,8 +323,8 @@ impl Process {
             self.note_work_of_client();
             cx.has_fault(NamedKind::UnknownName.class(), ProcessId::main(node));
         }
-        if take(&mut self.kernel.has_changed_user) {
-            with_node(self.node(), |record| record.on_change_of_user());
+        for departure in take(&mut self.kernel.departures) {
+            with_node(self.node(), |record| record.add_departure(departure));
         }
         self.kernel.net.report_faults(cx);
         for output in take(&mut self.kernel.outputs) {

@@ -1,11 +1,13 @@
 //! What a run remembers of each node from one life to the next.
 
+use crate::kernel::Departure;
 use crate::kernel::files::{Files, Layout};
 use crate::kernel::shortfalls::Shortfalls;
 use crate::node::description::installation::Version;
 use crate::node::logs::lines::Line;
 use interregnum_core::{Life, NodeId, Span};
 use std::collections::{BTreeMap, VecDeque};
+use std::mem::discriminant;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -41,7 +43,8 @@ pub(crate) struct NodeRecord {
     held_up_until: Span,
     /// True if a client has sent a packet or answered a request. An earlier exit cannot be the effect of a fault on its servers.
     has_worked_as_client: bool,
-    has_changed_user: bool,
+    /// The first one of each sort.
+    departures: Vec<Departure>,
     /// The lines that have not taken effect yet. If the files keep the whole step in which a crash has fallen, the lines of that
     /// step must count, too. The next life passes them on.
     unseen_lines: VecDeque<Line>,
@@ -83,7 +86,7 @@ impl Nodes {
             layout: Layout { listing_seed: seed, ..Layout::default() },
             first_start_at: None,
             has_been_ready: false,
-            has_changed_user: false,
+            departures: Vec::new(),
             harmless_shortfalls: Shortfalls::default(),
             is_awaited: true,
             paused_since: None,
@@ -179,12 +182,14 @@ impl NodeRecord {
         self.has_been_ready
     }
 
-    pub(crate) const fn on_change_of_user(&mut self) {
-        self.has_changed_user = true;
+    pub(crate) fn add_departure(&mut self, departure: Departure) {
+        if self.departures.iter().all(|known| discriminant(known) != discriminant(&departure)) {
+            self.departures.push(departure);
+        }
     }
 
-    pub(crate) const fn has_changed_user(&self) -> bool {
-        self.has_changed_user
+    pub(crate) fn departures(&self) -> &[Departure] {
+        &self.departures
     }
 
     pub(crate) const fn harmless_shortfalls(&self) -> &Shortfalls {
