@@ -3,7 +3,7 @@
 use crate::io::Io;
 use crate::signals::{catch_interrupts, is_interrupted};
 use indicatif::{HumanDuration, ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
-use interregnum_reports::format_number;
+use interregnum_reports::{format_count, format_number};
 use interregnum_sim::run::monitor::Monitor;
 use interregnum_sim::run::outcome::Outcome;
 use std::io::Write;
@@ -101,6 +101,9 @@ pub(crate) struct RunProgress {
     events: AtomicU64,
     failure_count: AtomicU64,
     started: Instant,
+    /// A single run has no bar, but may still be followed by a search.
+    is_on_terminal: bool,
+    last_told_search: Mutex<Instant>,
     /// The number of planted bugs that are done, if these are counted instead of runs.
     finished_bugs: Option<AtomicU64>,
 }
@@ -137,6 +140,8 @@ impl RunProgress {
             events: AtomicU64::new(0),
             failure_count: AtomicU64::new(0),
             started: Instant::now(),
+            is_on_terminal: io.is_stderr_terminal() && !quiet,
+            last_told_search: Mutex::new(Instant::now()),
             finished_bugs,
         }
     }
@@ -177,6 +182,19 @@ impl Monitor for RunProgress {
 
     fn show_progress(&self, line: &str) {
         self.line.show_progress(line);
+    }
+
+    fn see_further_seeds(&self, count: u64) {
+        let mut last_told = self.last_told_search.lock().unwrap_or_else(PoisonError::into_inner);
+        if last_told.elapsed() >= LINE_INTERVAL {
+            *last_told = Instant::now();
+            let seeds = format_count(count, "further seed");
+            let line =
+                format!("The expected failure has not shown yet. The search has tried {seeds}.");
+            if self.line.prints_lines || self.is_on_terminal {
+                self.line.suspend(|| drop(writeln!(std::io::stderr(), "{line}")));
+            }
+        }
     }
 
     fn finished(&self, outcome: &Outcome) {

@@ -22,6 +22,10 @@ pub trait Monitor: Sync {
     #[doc(hidden)]
     fn see_runs_left(&self, _count: u64) {}
 
+    /// Learns how many further seeds have been tried, because the seed of a scenario has not shown its expected failure.
+    #[doc(hidden)]
+    fn see_further_seeds(&self, _count: u64) {}
+
     /// Shows a line about the progress of long work.
     fn show_progress(&self, _line: &str) {}
 

@@ -282,7 +282,9 @@ impl RunSession<'_> {
                 format!("seed {:#x} shows it now", other.seed)
             }
             Some(other) => format!("seed {:#x} fails in another way", other.seed),
-            None if is_interrupted() => return Ok(None),
+            None if is_interrupted() => {
+                format!("the search was interrupted after {}", format_count(runs, "further seed"))
+            }
             None => {
                 format!("the search reached its limit after {}", format_count(runs, "further seed"))
             }
