@@ -246,9 +246,13 @@ impl<M: Machine> Cluster<M> {
         to: NodeId,
         message: &M::Message,
     ) -> bool {
-        let Some(system) = &self.operating_system else { return false };
+        let has_data = match &self.operating_system {
+            Some(system) => system.has_new_data(message),
+            // A state machine needs a receiver only while a fault waits.
+            None => !self.seam_watches.is_empty(),
+        };
         let process = &mut self.processes[process_index];
-        if !system.has_new_data(message) || to == process.id.node {
+        if !has_data || to == process.id.node {
             return false;
         }
         process.last_receiver = Some(to);
@@ -383,6 +387,22 @@ impl<M: Machine> Cluster<M> {
         };
         self.interrupt(process_index, interruption, scheduler);
         interruption.kind == Interruption::Power
+    }
+
+    /// Applies a fault that waits for a seam which a running process has reached in its latest step.
+    pub(crate) fn interrupt_between_steps(
+        &mut self,
+        process_index: usize,
+        side: SeamSide,
+        seam: &str,
+        scheduler: &mut impl Scheduler<M>,
+    ) {
+        if self.processes[process_index].is_up
+            && let Some(interruption) =
+                self.reach_seam(process_index, side, &[Some(seam)], None, scheduler.now())
+        {
+            self.interrupt(process_index, interruption, scheduler);
+        }
     }
 
     /// Applies a fault that waits for the start of the process, just before or after its first step. After the step,

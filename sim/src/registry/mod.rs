@@ -300,6 +300,13 @@ pub trait PreparedScenario: Send + Sync {
         None
     }
 
+    /// Gives state machines ordered links and the random faults of real servers, so that a benchmark can measure those. Returns
+    /// false if the scenario has no role or no random faults.
+    #[doc(hidden)]
+    fn imitate_real_servers(&mut self) -> bool {
+        false
+    }
+
     /// Returns the scenario with everything that `seed` chooses written as explicit fields, so that single faults can
     /// be left out. The run is the same, but without `chaos`. Returns `None` if this is not possible.
     fn explicit(&self, seed: u64) -> Option<Scenario> {

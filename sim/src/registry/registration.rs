@@ -299,7 +299,8 @@ impl<S: System> AnySystem for Registration<S> {
                     prepared.survey =
                         Arc::clone(surveys.entry(scenario_hash(&scenario)).or_default());
                 }
-                let system = WithSetup { system: &*self.system, setup: &prepared.setup() };
+                let setup = prepared.setup();
+                let system = WithSetup::new(&*self.system, &setup);
                 mistakes.extend(validation::check_against_setup(&system));
                 if mistakes.is_empty() {
                     return Ok(Box::new(prepared));

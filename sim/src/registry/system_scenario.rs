@@ -239,7 +239,8 @@ impl<S: System> SystemScenario<S> {
 
     fn survey(&self) -> &Survey {
         self.survey.get_or_init(|| {
-            let system = WithSetup { system: &*self.system, setup: &self.setup() };
+            let setup = self.setup();
+            let system = WithSetup::new(&*self.system, &setup);
             Survey::of(&system, &|scenario, seed, recorder| {
                 let outcome = self.run_variant(scenario, seed, recorder);
                 // The cost of a run must not include that of its trial.
@@ -351,7 +352,8 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
             // A search does not use the delays of the network either.
             warnings = warnings::unsearched_fields(&self.scenario);
         }
-        let system = WithSetup { system: &*self.system, setup: &self.setup() };
+        let setup = self.setup();
+        let system = WithSetup::new(&*self.system, &setup);
         warnings.extend(warnings::clock_errors(&system));
         warnings.extend(warnings::shortened_faults(&self.scenario));
         warnings.extend(warnings::repairs_without_overlap(&self.scenario));
@@ -451,7 +453,18 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
     }
 
     fn tolerance(&self) -> Option<Tolerance> {
-        Some(WithSetup { system: &*self.system, setup: &self.setup() }.common_tolerance())
+        Some(WithSetup::new(&*self.system, &self.setup()).common_tolerance())
+    }
+
+    fn imitate_real_servers(&mut self) -> bool {
+        let setup = self.setup();
+        let survey = Survey::of_imitated_servers(
+            &WithSetup::new(&*self.system, &setup),
+            &|scenario, seed, recorder| self.run_variant(scenario, seed, recorder),
+        );
+        let Some(survey) = survey else { return false };
+        self.survey = Arc::new(OnceLock::from(survey));
+        true
     }
 
     fn explicit(&self, seed: u64) -> Option<Scenario> {
@@ -467,7 +480,8 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
         let deployment = prepared.system.deploy(&prepared.setup()).ok()?;
         let nodes = prepared.scenario.cluster.nodes.saturating_add(deployment.shared_disks);
         let clients = prepared.system.workload(&prepared.setup()).ok()?.clients();
-        let system = WithSetup { system: &*prepared.system, setup: &prepared.setup() };
+        let setup = prepared.setup();
+        let system = WithSetup::new(&*prepared.system, &setup);
         let plan = plan::Plan::draw(&system, (nodes, clients), self.survey(), seed);
         Some(plan.explicit(&prepared.scenario))
     }

@@ -67,6 +67,13 @@ impl dyn ConfiguredSystem + '_ {
 pub(crate) struct WithSetup<'r, S: System> {
     pub(crate) system: &'r S,
     pub(crate) setup: &'r Setup<'r, S>,
+    pub(crate) profile: &'static Profile,
+}
+
+impl<'r, S: System> WithSetup<'r, S> {
+    pub(crate) fn new(system: &'r S, setup: &'r Setup<'r, S>) -> Self {
+        Self { system, setup, profile: Profile::of(system) }
+    }
 }
 
 impl<S: System> ConfiguredSystem for WithSetup<'_, S> {
@@ -108,7 +115,7 @@ impl<S: System> ConfiguredSystem for WithSetup<'_, S> {
     }
 
     fn profile(&self) -> &'static Profile {
-        Profile::of(self.system)
+        self.profile
     }
 
     fn means_processes(&self, role: &str) -> bool {

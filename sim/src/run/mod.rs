@@ -25,6 +25,7 @@ pub(crate) mod conclude;
 pub(crate) mod configured_system;
 pub(crate) mod faults;
 mod highlights;
+mod imitation;
 mod known_failures;
 pub mod latency;
 mod leader_counts;
@@ -83,6 +84,7 @@ use calm_phase::CalmObstacle;
 use configured_system::WithSetup;
 use faults::FaultState;
 use faults::targets::NodesAtSeam;
+use imitation::RoleHolders;
 use interregnum_core::{LocalTime, NodeId, NodeSet, Span};
 use operator::Operator;
 use programs::programs_of;
@@ -118,6 +120,7 @@ struct Run<'r, S: System> {
     fault_states: Vec<FaultState>,
     /// The nodes at a seam, while the fault that has waited for it begins.
     at_seam: Option<NodesAtSeam>,
+    role_holders: RoleHolders,
     /// `None` without `workload.members`.
     operator: Option<Operator>,
     seed: u64,
@@ -273,7 +276,11 @@ impl<'r, S: System> Run<'r, S> {
         let workload = system.workload(setup)?;
         let node_count = scenario.cluster.nodes.saturating_add(deployment.shared_disks);
         let client_count = workload.clients();
-        let configured = WithSetup { system, setup };
+        let mut configured = WithSetup::new(system, setup);
+        if survey.imitates_servers {
+            configured.profile = &Profile::IMITATED_SERVERS;
+        }
+        let profile = configured.profile;
         let plan = Plan::draw(&configured, (node_count, client_count), survey, seed);
         let clock = |node: NodeId| {
             let planned = plan.clocks.get(node.index()).cloned();
@@ -314,12 +321,14 @@ impl<'r, S: System> Run<'r, S> {
         timeline.seam_of = system.seam_finder();
         timeline.has_local_calls = system.has_local_calls();
         let ordered_links = || OrderedLinks::new(plan.network.delay.longest());
-        timeline.ordered_links = system.has_ordered_links().then(ordered_links);
+        let is_ordered = system.has_ordered_links() || profile.imitates_servers;
+        timeline.ordered_links = is_ordered.then(ordered_links);
         Ok(Self {
             system,
             setup,
             configured,
-            profile: Profile::of(system),
+            profile,
+            role_holders: RoleHolders::default(),
             programs: programs_of(system),
             fault_states: plan.faults.iter().map(|_| FaultState::default()).collect(),
             at_seam: None,
@@ -389,6 +398,9 @@ impl<'r, S: System> Run<'r, S> {
                 break;
             }
             self.handle_event(event);
+            if self.profile.imitates_servers {
+                self.announce_role_changes();
+            }
             if self.cluster.has_pending_faults() {
                 self.handle_pending_faults();
             }

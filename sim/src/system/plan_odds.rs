@@ -55,9 +55,17 @@ pub(crate) const ALL_NODES_ARE_SLOW: Ratio = Ratio::ppm(666_666);
 /// Slowness makes timeouts grow, so many runs with a slow period are compared with a fresh cluster afterwards.
 pub(crate) const QUIET_AFTER_SLOW_PERIOD: Ratio = THIRD;
 
-// Real programs. Written episodes aim at quorums and at the files of a single server, so other applications hardly need them.
+// Real servers with replicas: the runs of each style among 25. The benchmark `plans` measures them.
 
-pub(crate) const COMPOSED_WITH_REPLICAS: Ratio = percent(45);
+pub(crate) const SUCCESSIONS_OF_REPLICAS: u32 = 13;
+/// The benchmark has neither files nor threads, and so undervalues the next two styles.
+pub(crate) const COMPOSED_OF_REPLICAS: u32 = 5;
+pub(crate) const RESTS_OF_REPLICAS: u32 = 2;
+pub(crate) const WRITTEN_OF_REPLICAS: u32 = 4;
+pub(crate) const DENSE_OF_REPLICAS: u32 = 1;
+
+// Other real programs. Written episodes aim at quorums and at the files of a single server, so other applications hardly need them.
+
 pub(crate) const COMPOSED_WITH_ONE_SERVER: Ratio = percent(60);
 pub(crate) const COMPOSED_WITH_SERVICES: Ratio = percent(90);
 /// Independent faults keep a single program from working for much of its run.

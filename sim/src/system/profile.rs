@@ -23,6 +23,8 @@ pub struct Profile {
     pub tracks_files: bool,
     /// True if a fault can wait for a printed line, a change of a role, or a rare change of a file.
     pub has_output_seams: bool,
+    /// True if state machines stand in for real servers.
+    pub(crate) imitates_servers: bool,
     /// True if the nodes run commands, which may ask for a break between faults.
     pub runs_commands: bool,
     /// The kinds of faults that only these nodes can have.
@@ -127,6 +129,7 @@ impl Profile {
         waits_until_ready: false,
         tracks_files: false,
         has_output_seams: false,
+        imitates_servers: false,
         runs_commands: false,
         own_kinds: &[],
         implied_kinds: &[],
@@ -195,6 +198,7 @@ impl Profile {
         waits_until_ready: true,
         tracks_files: true,
         has_output_seams: true,
+        imitates_servers: false,
         runs_commands: true,
         own_kinds: &[NamedKind::SignalTerm, NamedKind::ThreadRests, NamedKind::UnknownName],
         implied_kinds: &[NamedKind::TcpReset],
@@ -233,6 +237,15 @@ impl Profile {
             keeps_log: true,
             tells_lack_of_calls: false,
         },
+    };
+
+    /// State machines under the random faults of real servers.
+    pub(crate) const IMITATED_SERVERS: Self = Self {
+        has_output_seams: true,
+        imitates_servers: true,
+        own_kinds: Self::PROGRAMS.own_kinds,
+        plan: PlanOdds::PROGRAMS,
+        ..Self::MACHINES
     };
 
     /// Returns the profile of a system. If its nodes have several forms, that with the slowest runs decides.

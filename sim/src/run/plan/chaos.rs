@@ -2,7 +2,7 @@
 //! For those, each seed chooses which kinds occur, how often, for how long and how strong they are (swarm testing).
 //! They find the bugs that no episode foresees. The module `system::plan_odds` has the shares.
 //!
-//! Real programs get written or composed episodes in most seeds, because they hardly work among many independent faults.
+//! Real programs get episodes in most seeds, because they hardly work among many independent faults.
 
 use super::cluster_info::ClusterInfo;
 use super::episodes::composed::Composer;
@@ -10,8 +10,10 @@ use super::fault_generator::FaultGenerator;
 use super::kind_options::{is_left_to_episodes, is_untolerated, rounded_to_millis};
 use super::quiet_period::QuietPeriod;
 use super::slow_period::SlowPeriod;
+use super::spread::Spread;
 use super::stable_period::{StablePeriod, share_of_runs};
 use super::stopped_nodes::tolerated_stops;
+use super::style::Style;
 use super::{
     FaultList, commands, deaf_leader, episodes, hung_disks, spared_clients, time_until_calm,
 };
@@ -66,18 +68,20 @@ pub(super) fn random_faults(
     if cluster.odds.composes_episodes {
         composer = Some(Composer::new(cluster, SeededRng::new(seed, RandomSource::COMPOSED)));
     }
-    let mut is_composed = false;
-    if let Some(composer) = &mut composer
-        && suits_episodes
-        && cluster.has_only_programs
-        && plan_rng.chance(composed_share(cluster))
-    {
-        let (faults, description) = composer.fill_run();
+    let mut spread = Spread::of(seed);
+    let style = Style::choose(cluster, suits_episodes, &mut spread, &mut plan_rng);
+    let is_composed = !matches!(style, Style::Written | Style::Dense);
+    if style == Style::Succession {
+        let rng = SeededRng::new(seed, RandomSource::Starts);
+        generated.faults.extend(episodes::succession::random_faults(cluster, rng));
+        generated.options.push(("episodes".to_owned(), "(a succession of leaders)".to_owned()));
+    } else if is_composed && let Some(composer) = &mut composer {
+        let (faults, description) = composer.fill_run(spread);
         generated.faults.extend(faults);
         generated.options.push(("composed episodes".to_owned(), description));
-        is_composed = true;
     } else {
-        generated.add_written_faults(chaos, cluster, suits_episodes, seed, &mut plan_rng);
+        let is_dense = style == Style::Dense;
+        generated.add_written_faults(chaos, cluster, is_dense, (seed, spread), &mut plan_rng);
     }
     let service_rng = SeededRng::new(seed, RandomSource::NAMED_FAULTS);
     generated.faults.extend(episodes::services::random_faults(cluster, service_rng));
@@ -85,7 +89,7 @@ pub(super) fn random_faults(
         generated.add_hung_disks(cluster, seed);
     }
     let mut rests_rng = SeededRng::new(seed, RandomSource::RESTS);
-    let rests = choose_rests(cluster, &mut rests_rng);
+    let rests = choose_rests(cluster, style, &mut rests_rng);
     if rests == Rests::AlmostAlone {
         generated.faults.retain(|_| rests_rng.chance(odds::FAULTS_BESIDE_RESTS));
         generated.options.push(("faults beside rests".to_owned(), "only a tenth".to_owned()));
@@ -139,17 +143,6 @@ pub(super) fn random_faults(
     generated
 }
 
-/// Returns the share of the runs of real programs that get composed episodes.
-fn composed_share(cluster: &ClusterInfo<'_>) -> Ratio {
-    if cluster.has_replicas() {
-        odds::COMPOSED_WITH_REPLICAS
-    } else if cluster.servers.len() == 1 {
-        odds::COMPOSED_WITH_ONE_SERVER
-    } else {
-        odds::COMPOSED_WITH_SERVICES
-    }
-}
-
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Rests {
     None,
@@ -158,12 +151,17 @@ enum Rests {
     AlmostAlone,
 }
 
-fn choose_rests(cluster: &ClusterInfo<'_>, rng: &mut SeededRng) -> Rests {
-    if !cluster.allows_named(NamedKind::ThreadRests)
-        || (!cluster.kinds.is_empty() && rng.chance(odds::NO_RESTS))
-    {
-        Rests::None
-    } else if cluster.suits_episodes() && rng.chance(odds::RESTS_ALMOST_ALONE) {
+fn choose_rests(cluster: &ClusterInfo<'_>, style: Style, rng: &mut SeededRng) -> Rests {
+    if style == Style::Rests {
+        return Rests::AlmostAlone;
+    }
+    if !cluster.has_rests() || (!cluster.kinds.is_empty() && rng.chance(odds::NO_RESTS)) {
+        return Rests::None;
+    }
+    // Replicated servers have a style for such runs.
+    let may_be_alone =
+        cluster.suits_episodes() && !(cluster.has_only_programs && cluster.has_replicas());
+    if may_be_alone && rng.chance(odds::RESTS_ALMOST_ALONE) {
         Rests::AlmostAlone
     } else {
         Rests::AmongOtherFaults
@@ -192,18 +190,10 @@ impl RandomFaults {
         &mut self,
         chaos: &Chaos,
         cluster: &ClusterInfo<'_>,
-        mut suits_episodes: bool,
-        seed: u64,
+        is_dense: bool,
+        (seed, spread): (u64, Spread),
         rng: &mut SeededRng,
     ) {
-        let mut dense_share = odds::DENSE;
-        if cluster.has_shared_disks {
-            dense_share = odds::DENSE_WITH_SHARED_DISKS;
-        } else if cluster.odds.composes_episodes && cluster.has_only_programs {
-            dense_share = odds::DENSE_WITH_PROGRAMS;
-            suits_episodes &= cluster.servers.len() >= 3;
-        }
-        let is_dense = rng.chance(dense_share) || !suits_episodes;
         let kinds_on = choose_kinds(cluster, is_dense, rng);
         for &kind in &cluster.kinds {
             if kinds_on.contains(&kind) {
@@ -214,7 +204,7 @@ impl RandomFaults {
         }
         if (rng.chance(odds::EPISODES_IN_DENSE_RUN) || !is_dense)
             && let Some((faults, description)) =
-                episodes::random_faults(cluster, SeededRng::new(seed, RandomSource::Starts))
+                episodes::random_faults(cluster, spread, SeededRng::new(seed, RandomSource::Starts))
         {
             self.options.push(("episodes".to_owned(), description));
             self.faults.extend(faults);

@@ -3,7 +3,7 @@
 use super::damage_budget::DamageBudget;
 use crate::cluster::rng::SeededRng;
 use crate::run::configured_system::ConfiguredSystem;
-use crate::run::survey::Survey;
+use crate::run::survey::{ProgramEvent, Survey};
 use crate::scenario::{
     AnyKind, Chaos, ChaosKind, ChaosLimits, ChaosSettings, Fault, Members, MessageFilter, Mistake,
     NamedKind, START_SEAM, SeamTrigger, Target, seams_with,
@@ -148,8 +148,13 @@ impl<'s> ClusterInfo<'s> {
         let clients =
             kinds.iter().filter(|it| it.is_client).flat_map(|it| it.nodes.iter()).collect();
         let member_count = scenario.cluster.nodes.saturating_sub(members.unused_spares());
-        let mut servers =
-            system.program_nodes().difference(clients).difference(NodeKind::services(&kinds));
+        let mut programs = system.program_nodes();
+        let mut roles = Vec::from_iter(roles.iter().copied().filter(is_role));
+        if profile.imitates_servers {
+            programs = NodeSet::first(member_count);
+            roles.truncate(1);
+        }
+        let mut servers = programs.difference(clients).difference(NodeKind::services(&kinds));
         for kind in kinds.iter().filter(|kind| kind.is_spared_from_all()) {
             // Faults that aim at these would be wasted.
             if servers != kind.nodes {
@@ -176,13 +181,13 @@ impl<'s> ClusterInfo<'s> {
             round_trip: round_trip.max(Span::micros(100)),
             survey: Survey::EMPTY,
             groups: &scenario.cluster.groups,
-            roles: roles.iter().copied().filter(is_role).collect(),
+            roles,
             message_classes: classes.iter().copied().filter(is_of_messages).collect(),
             service_faults,
             requested_kinds,
             has_exact_kinds,
             servers,
-            has_only_programs: system.program_nodes().len() >= scenario.cluster.nodes.into(),
+            has_only_programs: programs.len() >= scenario.cluster.nodes.into(),
             odds,
             commands,
             may_spare_clients: system.may_spare_clients(),
@@ -213,10 +218,40 @@ impl<'s> ClusterInfo<'s> {
         self.node_count > 1 && self.allows(ChaosKind::Partition) && self.allows(ChaosKind::Crash)
     }
 
-    /// Returns true if some real servers probably keep copies of the same data, and form quorums.
+    /// Returns true if some real servers probably keep copies of the same data, and form quorums. The candidates of an election
+    /// through another server do not talk to each other.
     pub(super) fn has_replicas(&self) -> bool {
-        let is_replicated = |nodes: &NodeSet| nodes.intersection(self.servers).len() >= 3;
+        let are_strangers = |nodes: NodeSet| {
+            let kind = self.named_kinds.iter().find(|kind| kind.nodes == nodes);
+            kind.is_some_and(|kind| self.survey.are_strangers(kind))
+        };
+        let is_replicated =
+            |nodes: &NodeSet| nodes.intersection(self.servers).len() >= 3 && !are_strangers(*nodes);
         self.node_kinds.iter().any(is_replicated)
+    }
+
+    pub(super) fn has_rests(&self) -> bool {
+        self.allows_named(NamedKind::ThreadRests)
+    }
+
+    /// Returns the nodes of client programs, or else the simulated clients.
+    pub(super) fn clients(&self) -> Vec<Target> {
+        match self.named_kinds.iter().find(|kind| kind.is_client) {
+            Some(kind) => kind.nodes.iter().map(|node| node.0.into()).collect(),
+            None => (0..self.client_count).map(Target::client).collect(),
+        }
+    }
+
+    /// Returns the target for a random node that could have this role, but does not.
+    pub(super) fn follower_of(&self, role: &'static str) -> Target {
+        let holders = Box::new(Target::Named(role.to_owned()));
+        let event = ProgramEvent::Role { name: role, begins: true };
+        let moment = self.survey.moments.iter().find(|moment| moment.event == event);
+        let kind = self.named_kinds.iter().find(|it| moment.is_some_and(|m| m.nodes == it.nodes));
+        match kind {
+            Some(kind) => Target::Any { word: kind.name.to_owned(), other_than: Some(holders) },
+            None => Target::OtherThan { target: holders, random: None },
+        }
     }
 
     pub(super) fn allows(&self, kind: ChaosKind) -> bool {

@@ -4,7 +4,8 @@
 //! | module | content |
 //! | --- | --- |
 //! | `action` | decodes what each fault does |
-//! | `chaos` | chooses between episodes and independent faults |
+//! | `chaos` | joins the faults of all sources |
+//! | `style`, `spread` | choose the main source of a run, and let consecutive seeds of real servers differ |
 //! | `cluster_info` | the facts about the cluster and the system that limit the choice |
 //! | `fault_generator` | the independent faults of one kind |
 //! | `kind_options` | how often the faults of one kind occur, how long they last, and how strong they are |
@@ -15,6 +16,7 @@
 //! | `deaf_leader` | a leader that receives nothing in the calm phase |
 //! | `stopped_nodes`, `damage_budget` | limit faults and damage to those that the system claims to survive |
 //! | `spared_clients` | keeps the faults of most seeds from stopping client programs |
+//! | `imitated_clients` | the clients of state machines that stand in for real servers |
 //! | `stable_period` | inserts a period without changes, in which liveness can be judged |
 //! | `slow_period` | the constant slowness of some of these periods, and the faults that aim at it |
 //! | `quiet_period` | the time after which a cluster is compared with a fresh one |
@@ -34,13 +36,16 @@ mod deaf_leader;
 mod episodes;
 mod fault_generator;
 mod hung_disks;
+mod imitated_clients;
 mod kind_options;
 mod quiet_period;
 mod repetitions;
 mod slow_period;
 mod spared_clients;
+mod spread;
 mod stable_period;
 mod stopped_nodes;
+mod style;
 
 pub(crate) use action::FaultAction;
 pub(crate) use cluster_info::unusable_kinds;
@@ -59,6 +64,7 @@ use crate::system::{Chunk, NodeKind};
 use chaos::RandomFaults;
 use cluster_info::ClusterInfo;
 use damage_budget::{DamageBudget, fewest_members};
+use imitated_clients::imitate_clients;
 use interregnum_core::{LocalTime, NodeId, NodeSet, Span};
 use kind_options::damages_records;
 use std::sync::Arc;
@@ -152,6 +158,9 @@ impl Plan {
             chaos::random_faults(system, chaos, &cluster, seed)
         });
         let mut generated = generated.unwrap_or_default();
+        if survey.imitates_servers {
+            imitate_clients(&mut generated.faults, time_until_calm(scenario), seed);
+        }
         let random_changes = std::mem::take(&mut generated.changes);
         let mut plan = Self::new(system, counts.0, budget, generated, seed);
         plan.add_changes(scenario, [members.changes, random_changes].concat());

@@ -7,12 +7,14 @@ mod kinds_of_events;
 mod sightings;
 
 use super::configured_system::ConfiguredSystem;
+use super::imitation::usual_moments;
 use super::outcome::Outcome;
 use super::trials::{RunVariant, in_own_threads};
 use crate::scenario::{
     CalmPhase, Chaos, ChaosKind, ChaosSettings, CommandKind, Duration, Expectation, Fault,
     Scenario, Target,
 };
+use crate::system::NodeKind;
 use interregnum_core::{NodeSet, Span};
 use sightings::Sightings;
 
@@ -30,7 +32,11 @@ pub(crate) struct Survey {
     /// The time that the servers have needed to replace a silent leader. A fault must outlast it to cause an election, and a
     /// much longer fault wastes the run.
     pub(crate) failover_time: Option<Span>,
+    /// The role of that leader, if the nodes are real servers.
+    pub(crate) failover_role: Option<&'static str>,
     pub(crate) moments: Vec<Moment>,
+    /// True if state machines get the random faults of real servers.
+    pub(crate) imitates_servers: bool,
 }
 
 /// One kind of event on one kind of nodes.
@@ -71,7 +77,44 @@ pub(crate) enum ProgramEvent {
 }
 
 impl Survey {
-    pub(crate) const EMPTY: &Self = &Self { failover_time: None, moments: Vec::new() };
+    pub(crate) const EMPTY: &Self = &Self {
+        failover_time: None,
+        failover_role: None,
+        moments: Vec::new(),
+        imitates_servers: false,
+    };
+
+    pub(crate) fn failover(&self) -> Option<(&'static str, Span)> {
+        self.failover_role.zip(self.failover_time)
+    }
+
+    /// Returns true if the trial has seen these nodes send data, but never to each other.
+    pub(crate) fn are_strangers(&self, kind: &NodeKind) -> bool {
+        let mut receivers = Vec::new();
+        for moment in self.moments.iter().filter(|moment| moment.nodes == kind.nodes) {
+            if let ProgramEvent::Data { receivers: name } = moment.event {
+                receivers.push(name);
+            }
+        }
+        !receivers.is_empty() && !receivers.contains(&kind.name)
+    }
+
+    /// Returns the survey with which state machines get the random faults of real servers. They need a role, and random faults.
+    pub(crate) fn of_imitated_servers(
+        system: &dyn ConfiguredSystem,
+        run: &RunVariant<'_>,
+    ) -> Option<Self> {
+        let scenario = system.scenario();
+        let chaos = scenario.chaos.as_ref()?;
+        let role = system.target_words().first()?;
+        let trial = run(&trial_scenario(system, chaos, Some(role)), SEED, None)?;
+        Some(Self {
+            failover_time: time_until_successor(&trial, role),
+            failover_role: Some(role),
+            moments: usual_moments(NodeSet::first(scenario.cluster.nodes), role, chaos.lasts.0),
+            imitates_servers: true,
+        })
+    }
 
     /// Makes one trial for each role, until one shows a failover. Without a role, it makes a single trial.
     pub(crate) fn of(system: &dyn ConfiguredSystem, run: &RunVariant<'_>) -> Self {
@@ -115,6 +158,7 @@ impl Survey {
             survey.moments = sightings.into_moments(&kinds, system.program_nodes(), &outcome);
             survey.failover_time = role.and_then(|role| time_until_successor(&outcome, role));
             if survey.failover_time.is_some() {
+                survey.failover_role = role;
                 break;
             }
         }

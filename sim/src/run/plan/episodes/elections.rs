@@ -5,9 +5,9 @@
 
 use super::files::failing_disk;
 use super::kinds::{SYNCED, UNSYNCED};
-use super::script::{Script, of_class, one_way, only, when, when_at};
-use crate::scenario::{ChaosKind, Fault, NamedKind, SeamSide, SeamTrigger, Target};
-use interregnum_core::{NodeId, Span};
+use super::script::{Script, only, when, when_at};
+use crate::scenario::{ChaosKind, Fault, SeamSide, SeamTrigger, Target};
+use interregnum_core::Span;
 
 pub(super) fn holder_of(role: &str) -> Target {
     Target::Any { word: role.to_owned(), other_than: None }
@@ -27,11 +27,6 @@ fn cut_from_peers(script: &mut Script<'_>, server: Target) -> Fault {
     cut(server, script.programs())
 }
 
-fn clients(script: &Script<'_>) -> Vec<u8> {
-    let servers = script.cluster.servers;
-    (0..script.cluster.member_count).filter(|node| !servers.contains(NodeId(*node))).collect()
-}
-
 /// A leader loses its peers, but not its clients. The first client often only reads, so it has no reason to leave that leader,
 /// while the others write to the next one.
 pub(super) fn stale_leader(script: &mut Script<'_>) {
@@ -45,9 +40,9 @@ pub(super) fn stale_leader(script: &mut Script<'_>) {
         script.add(Fault::hung_disk(leader), hang);
         return script.wait(hang);
     }
-    match clients(script).first().copied() {
+    match script.cluster.clients().into_iter().next() {
         Some(client) if script.percent(50) => {
-            let side = Target::Together(vec![leader.clone(), client.into()]);
+            let side = Target::Together(vec![leader.clone(), client]);
             script.add(Fault::isolate(side), away);
         }
         _ => {
@@ -65,52 +60,6 @@ pub(super) fn stale_leader(script: &mut Script<'_>) {
         script.add(Fault::clock_step_back(leader, away.times(4)), away);
     }
     script.wait(away);
-}
-
-/// Each leader is deposed soon after its first commits, just as its predecessor returns with entries that only it has.
-pub(super) fn leaders_in_turn(script: &mut Script<'_>) {
-    let Some(role) = script.rng.choose(&script.cluster.roles) else { return };
-    let round_trip = script.cluster.round_trip;
-    let waits_for_clients = script.percent(40);
-    for _ in 0..=script.up_to(3) {
-        let fault = depose(script, holder_of(role));
-        let length = if waits_for_clients {
-            script.return_of_clients()
-        } else {
-            script.election().min(script.election())
-        };
-        script.add(fault, length + round_trip);
-        script.wait(length);
-    }
-}
-
-/// A leader collects entries that it cannot replicate. The others commit fewer entries than that, and then one of them stops. So
-/// the old leader is needed for the next majority, with the longest log.
-pub(super) fn diverged_logs(script: &mut Script<'_>) {
-    let Some(role) = script.rng.choose(&script.cluster.roles) else { return };
-    let election = script.election().min(script.election());
-    // Requests that the peers forward still arrive.
-    let mute = election.mul_div_floor(1, 4);
-    script.add(one_way(holder_of(role), script.programs()), mute + script.cluster.round_trip);
-    script.wait(mute);
-    let within = script.return_of_clients();
-    let fault = cut_from_peers(script, holder_of(role));
-    script.add(fault, election + within);
-    // The clients then reach the new leader at once, and not only after their timeouts.
-    let clients = Some(Target::Nodes(clients(script)));
-    let resets = of_class(Fault::loss(holder_of(role), 100), NamedKind::TcpReset.class(), clients);
-    script.add(resets, election + within);
-    script.wait(election);
-    let stop = script.stop(script.programs());
-    let nth = 2 + script.up_to(4);
-    let down = within + script.return_of_clients();
-    script.add(when(stop, UNSYNCED, nth, within), down);
-    script.wait(within);
-    if script.percent(70) {
-        // All restart. Otherwise the others already stand for election when the old leader returns, and it hardly ever wins.
-        script.add_brief(Fault::crash(script.programs()));
-    }
-    script.wait(down - within);
 }
 
 /// A bare majority commits while one of its disks is slow or fails. That node loses power, and then forms a majority with those
@@ -140,10 +89,6 @@ pub(super) fn lost_acknowledgements(script: &mut Script<'_>) {
     script.add(when_at(node, Fault::crash(witnesses), UNSYNCED, nth, within), after);
     script.add_brief(when(stop, UNSYNCED, nth, within));
     script.wait(after);
-}
-
-fn depose(script: &mut Script<'_>, leader: Target) -> Fault {
-    if script.percent(50) { script.stop(leader) } else { cut_from_peers(script, leader) }
 }
 
 /// Two candidates stand at once, and cannot hear each other. Both ask one voter, which may restart between its answers.

@@ -4,7 +4,7 @@
 //! Independent faults rarely meet like that, and many of them stop the cluster. An episode knows nothing of the protocol. Its
 //! faults wait for writes, syncs and starts, and its times are multiples of the scenario's round trip.
 //!
-//! The episodes in the tables below are written by hand. Real programs also get those of `composed`.
+//! The episodes in the tables below are written by hand. Real programs also get those of `composed` and `succession`.
 
 pub(super) mod changes;
 pub(super) mod clients;
@@ -17,9 +17,11 @@ mod outputs;
 pub(super) mod programs;
 pub(super) mod script;
 pub(super) mod services;
+pub(super) mod succession;
 
 use super::FaultList;
 use super::cluster_info::ClusterInfo;
+use super::spread::Spread;
 use crate::cluster::rng::SeededRng;
 use crate::scenario::{ChaosKind, Fault, LinkKind, NamedKind, Ratio, Target};
 use crate::system::plan_odds as odds;
@@ -64,20 +66,14 @@ const GENERAL_EPISODES: [Episode; 2] = [
     ("nodes that fail in turn", 4, ChaosKind::Crash, general::turns),
 ];
 /// These are for three or more real servers. Each sets several nodes against each other, which composed episodes do not.
-const QUORUM_EPISODES: [Episode; 6] = [
-    ("lost acknowledgements", 14, ChaosKind::PowerLoss, elections::lost_acknowledgements),
-    ("rival candidates", 6, ChaosKind::Crash, elections::rival_candidates),
-    ("restarts between two quorums", 9, ChaosKind::Partition, kinds::handover),
+const QUORUM_EPISODES: [Episode; 4] = [
+    ("lost acknowledgements", 6, ChaosKind::PowerLoss, elections::lost_acknowledgements),
+    ("rival candidates", 3, ChaosKind::Crash, elections::rival_candidates),
     ("power failures of a majority", 2, ChaosKind::PowerLoss, kinds::blackout),
-    ("changing partitions", 3, ChaosKind::Partition, kinds::partitions),
-    ("leaders that lose writes", 3, ChaosKind::PowerLoss, outputs::lost_writes),
+    ("changing partitions", 2, ChaosKind::Partition, kinds::partitions),
 ];
-/// These also need a role.
-const ELECTION_EPISODES: [Episode; 3] = [
-    ("stale leaders", 14, ChaosKind::Partition, elections::stale_leader),
-    ("leaders in turn", 10, ChaosKind::Partition, elections::leaders_in_turn),
-    ("diverged logs", 12, ChaosKind::Partition, elections::diverged_logs),
-];
+/// This one also needs a role.
+const STALE_LEADERS: Episode = ("stale leaders", 12, ChaosKind::Partition, elections::stale_leader);
 const STALLED_WRITERS: Episode =
     ("stalled writers", 24, ChaosKind::Pause, services::stalled_writer);
 const CUT_NOTICES: &str = "notices cut during a change";
@@ -85,6 +81,7 @@ const CUT_NOTICES: &str = "notices cut during a change";
 /// Returns the faults of one run and the names of its episodes, or `None` if the allowed kinds fit no episode.
 pub(super) fn random_faults(
     cluster: &ClusterInfo<'_>,
+    mut spread: Spread,
     rng: SeededRng,
 ) -> Option<(FaultList, String)> {
     let fits = |(name, _, kind, _): &&Episode| {
@@ -102,7 +99,7 @@ pub(super) fn random_faults(
     if has_quorums {
         all.extend(&QUORUM_EPISODES);
         if !cluster.roles.is_empty() {
-            all.extend(&ELECTION_EPISODES);
+            all.push(&STALE_LEADERS);
         }
     }
     if !cluster.service_faults.is_empty() {
@@ -119,6 +116,9 @@ pub(super) fn random_faults(
     while script.now < cluster.chaos_length {
         if count % EPISODES_PER_ACT == 0 {
             chosen = vec![*script.rng.choose(&weighted)?, *script.rng.choose(&weighted)?];
+            if count == 0 && has_quorums && cluster.has_only_programs {
+                chosen[0] = spread.choose(&Vec::from_iter(weighted.iter().map(|it| (*it, 1))))?;
+            }
             script.longest = random_longest_time(cluster, &mut script.rng);
         }
         if count == 0 && script.occurs(cluster.odds.background_percent) {
@@ -269,7 +269,8 @@ mod tests {
     }
 
     fn draw(cluster: &ClusterInfo<'_>, seed: u64) -> (FaultList, String) {
-        random_faults(cluster, SeededRng::new(seed, RandomSource::Starts)).unwrap()
+        let rng = SeededRng::new(seed, RandomSource::Starts);
+        random_faults(cluster, Spread::of(seed), rng).unwrap()
     }
 
     #[test]

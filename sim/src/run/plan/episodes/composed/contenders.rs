@@ -7,12 +7,20 @@ use super::Composer;
 use super::aim::target_of;
 use crate::run::plan::episodes::elections::holder_of;
 use crate::run::plan::episodes::script::when;
+use crate::run::plan::spread::Spread;
 use crate::run::survey::ProgramEvent;
 use crate::scenario::{AnyKind, Fault, SeamSide, SeamTrigger, Target};
 use interregnum_core::{NodeSet, Span};
 
-/// The share of the composed runs that get these episodes, if the test has contenders.
-const PERCENT: u32 = 50;
+#[derive(Clone, Copy)]
+enum Episode {
+    CalmReign,
+    CandidateAway(&'static str),
+    /// The leader cannot look at its clock while it is away.
+    LeaderPaused(&'static str),
+    LeaderIsolated(&'static str),
+    Resets,
+}
 
 #[derive(Clone, Copy)]
 struct Contenders {
@@ -24,29 +32,44 @@ struct Contenders {
 
 impl Composer<'_> {
     /// Returns the description of the episodes, or `None` if this run gets the usual ones.
-    pub(super) fn add_episodes_of_contenders(&mut self) -> Option<&'static str> {
+    pub(super) fn add_episodes_of_contenders(
+        &mut self,
+        mut spread: Spread,
+    ) -> Option<&'static str> {
         let contenders = self.contenders()?;
-        if !self.script.percent(PERCENT) {
-            return None;
+        // Half of the runs get the usual episodes.
+        let mut weights = vec![(Some(Episode::CalmReign), 1), (None, 8)];
+        match contenders.role {
+            Some(role) => weights.extend([
+                (Some(Episode::LeaderPaused(role)), 2),
+                (Some(Episode::CandidateAway(role)), 2),
+                (Some(Episode::Resets), 2),
+                (Some(Episode::LeaderIsolated(role)), 1),
+            ]),
+            None => weights.push((Some(Episode::Resets), 7)),
         }
         let length = self.script.cluster.chaos_length;
-        let description = match (self.script.up_to(7), contenders.role) {
-            (1, _) => {
+        let description = match spread.choose(&weights)?? {
+            Episode::CalmReign => {
                 // Some states arise only after a lease has been renewed several times.
                 self.calm_until =
                     self.script.rng.between(length.mul_div_floor(1, 3), length.mul_div_floor(2, 3));
                 self.add_series(None);
                 "a long calm reign first"
             }
-            (2 | 3, Some(role)) => {
+            Episode::CandidateAway(role) => {
                 self.keep_candidate_away(contenders.kind, role);
                 "a candidate stays away"
             }
-            (4 | 5, Some(role)) => {
-                self.keep_leader_away(role);
-                "the leader stays away"
+            Episode::LeaderPaused(role) => {
+                self.keep_leader_away(Fault::pause(holder_of(role)));
+                "the leader is paused"
             }
-            _ => {
+            Episode::LeaderIsolated(role) => {
+                self.keep_leader_away(Fault::isolate(holder_of(role)));
+                "the leader is cut off"
+            }
+            Episode::Resets => {
                 self.reset_each_once(contenders.nodes);
                 "one reset for each contender"
             }
@@ -104,13 +127,11 @@ impl Composer<'_> {
     }
 
     /// The leader returns after another candidate has won. Nothing then keeps it from going on as if it still led.
-    fn keep_leader_away(&mut self, role: &str) {
-        let leader = holder_of(role);
-        let fault =
-            if self.script.percent(60) { Fault::pause(leader) } else { Fault::isolate(leader) };
+    fn keep_leader_away(&mut self, fault: Fault) {
         self.script.wait_within(self.script.cluster.chaos_length.mul_div_floor(1, 3));
         let failover = self.failover_time();
-        let away = self.script.rng.between(failover.mul_div_floor(5, 4), failover.times(2));
+        let away =
+            self.script.rng.between(failover.mul_div_floor(3, 2), failover.mul_div_floor(5, 2));
         self.script.add(fault, away);
     }
 

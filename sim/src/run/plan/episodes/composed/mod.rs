@@ -20,6 +20,7 @@ mod tests;
 use super::script::Script;
 use crate::cluster::rng::SeededRng;
 use crate::run::plan::cluster_info::ClusterInfo;
+use crate::run::plan::spread::Spread;
 use crate::run::plan::{FaultList, random_nodes};
 use crate::run::survey::Moment;
 use crate::scenario::{AnyKind, Fault};
@@ -109,8 +110,8 @@ impl<'s> Composer<'s> {
     }
 
     /// Returns episodes for the whole time of the faults, and their description.
-    pub(in crate::run::plan) fn fill_run(&mut self) -> (FaultList, String) {
-        if let Some(description) = self.add_episodes_of_contenders() {
+    pub(in crate::run::plan) fn fill_run(&mut self, spread: Spread) -> (FaultList, String) {
+        if let Some(description) = self.add_episodes_of_contenders(spread) {
             return (std::mem::take(&mut self.script.faults), description.to_owned());
         }
         let length = self.script.cluster.chaos_length;

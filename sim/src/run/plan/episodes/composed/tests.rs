@@ -19,8 +19,8 @@ fn survey() -> Survey {
     };
     let sync = Moment { event: ProgramEvent::File { seam: "sync", pattern: None }, ..line("", 10) };
     Survey {
-        failover_time: None,
         moments: vec![line("served", 10), line("compacted", 5_000), sync],
+        ..Survey::default()
     }
 }
 
@@ -41,7 +41,7 @@ fn runs(cluster: &ClusterInfo<'_>, count: u64) -> Vec<(FaultList, String)> {
     let mut runs = Vec::new();
     for seed in 0..count {
         let mut composer = Composer::new(cluster, SeededRng::new(seed, RandomSource::COMPOSED));
-        let (mut faults, description) = composer.fill_run();
+        let (mut faults, description) = composer.fill_run(Spread::of(seed));
         faults.extend(composer.add_further_kinds(&faults));
         runs.push((faults, description));
     }

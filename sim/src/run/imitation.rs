@@ -1,0 +1,58 @@
+//! Runs state machines under the random faults of real servers. A run of real servers takes seconds, which is too slow to
+//! measure how often a plan finds a rare bug. The benchmark `plans` measures that here.
+//!
+//! The machines have neither printed lines nor named files, and resets of connections and rests of threads do nothing to them.
+
+use super::Run;
+use super::survey::{Moment, ProgramEvent};
+use crate::scenario::{SYNC_SEAM, SeamSide, SeamTrigger, WRITE_SEAM};
+use crate::system::System;
+use interregnum_core::{NodeSet, ProcessId, Span};
+
+/// The mean time between two requests that reach a server.
+const REQUEST_GAP: Span = Span::millis(30);
+
+/// Returns the kinds of events that a trial sees in most replicated servers.
+pub(super) fn usual_moments(nodes: NodeSet, role: &'static str, length: Span) -> Vec<Moment> {
+    let moment = |event, mean_gap, is_on_each_node| Moment {
+        event,
+        nodes,
+        is_on_each_node,
+        mean_gap,
+        needs_restart: false,
+    };
+    let election_gap = length.mul_div_floor(1, 4);
+    vec![
+        moment(ProgramEvent::File { seam: SYNC_SEAM, pattern: None }, REQUEST_GAP, true),
+        moment(ProgramEvent::File { seam: WRITE_SEAM, pattern: None }, REQUEST_GAP, true),
+        moment(ProgramEvent::Data { receivers: "all" }, REQUEST_GAP, true),
+        moment(ProgramEvent::Role { name: role, begins: true }, election_gap, false),
+        moment(ProgramEvent::Role { name: role, begins: false }, election_gap, false),
+    ]
+}
+
+/// The holders of the first role. Real servers print the changes of their roles, and faults can wait for those.
+#[derive(Debug, Default)]
+pub(super) struct RoleHolders(Vec<ProcessId>);
+
+impl<S: System> Run<'_, S> {
+    /// Lets the processes that have taken or lost the first role in the latest event reach the seam of that change.
+    #[cold]
+    pub(super) fn announce_role_changes(&mut self) {
+        let Some(role) = self.system.target_words().first() else { return };
+        let holders = self.system.resolve(role, None, self.timeline.view(&self.cluster));
+        let earlier = std::mem::replace(&mut self.role_holders.0, holders.clone());
+        for process in holders.iter().filter(|process| !earlier.contains(process)) {
+            self.reach(*process, &SeamTrigger::role_begins(role));
+        }
+        for process in earlier.iter().filter(|process| !holders.contains(process)) {
+            self.reach(*process, &SeamTrigger::role_ends(role));
+        }
+    }
+
+    fn reach(&mut self, process: ProcessId, seam: &str) {
+        if let Some(index) = self.cluster.process_index(process) {
+            self.cluster.interrupt_between_steps(index, SeamSide::After, seam, &mut self.timeline);
+        }
+    }
+}

@@ -1,0 +1,160 @@
+//! Measures how often the random faults of real servers find the planted bugs of state machines that stand in for them.
+//!
+//! A minute of searching gives three real servers about 25 runs. So the figure that counts is the number of bugs that 25
+//! consecutive seeds find. Every third bug of each system is kept aside: tune the plan on the others.
+//!
+//! Arguments: the number of samples of 25 seeds, then `tuning` or `aside`, and then the names of systems.
+
+#![expect(clippy::float_arithmetic, reason = "no run depends on these figures")]
+
+#[expect(dead_code, reason = "only the tests of the example change its members")]
+#[path = "../../../examples/raft/mod.rs"]
+mod raft;
+
+use interregnum_sim::registry::{AnySystem, PreparedScenario, Registry, register};
+use interregnum_sim::scenario::Scenario;
+use interregnum_testkit::prelude::*;
+use rayon::prelude::*;
+use serde_json::{Value, json};
+
+const SAMPLE_SIZE: u64 = 25;
+const USUAL_SAMPLE_COUNT: u64 = 200;
+
+/// The kinds of faults that real servers get by default.
+const KINDS: [&str; 11] = [
+    "crash",
+    "power-loss",
+    "pause",
+    "partition",
+    "loss",
+    "duplication",
+    "delay",
+    "hold",
+    "clog",
+    "slow",
+    "slow-disk",
+];
+
+/// A system with the timing of a real server: heartbeats each 100 ms, and an election after about a second.
+struct Subject {
+    id: &'static str,
+    settings: Value,
+    workload: Value,
+}
+
+fn registry() -> Registry {
+    let election = Window { min: Span::secs(1), max: Span::secs(2) };
+    let timing = raft::Timing { election, heartbeat: Span::millis(100), recovery: Span::secs(60) };
+    let raft = raft::simulation(3, timing)
+        .named("raft")
+        .client_times(Span::millis(100), Span::secs(1))
+        .planted_bugs(raft::BUGS);
+    interregnum_systems::registry().with(register(raft))
+}
+
+fn subjects() -> [Subject; 3] {
+    let paxos = json!({
+        "heartbeat": { "min": "400ms", "max": "600ms" },
+        "snapshot_every": 24,
+        "retained": 8
+    });
+    [
+        Subject { id: "raft", settings: json!({}), workload: json!({}) },
+        Subject {
+            id: "paxos",
+            settings: paxos.clone(),
+            workload: json!({ "clients": 3, "pause": "100ms", "timeout": "1s" }),
+        },
+        Subject {
+            id: "leadership",
+            settings: json!({ "log": paxos }),
+            workload: json!({ "users": 1, "pause": "200ms" }),
+        },
+    ]
+}
+
+impl Subject {
+    /// Returns `None` if the bug needs other settings.
+    fn prepare(
+        &self,
+        system: &dyn AnySystem,
+        bug: Option<&str>,
+    ) -> Option<Box<dyn PreparedScenario>> {
+        let scenario = json!({
+            "version": 1,
+            "system": self.id,
+            "mutant": bug,
+            "cluster": { "nodes": 3 },
+            "settings": self.settings,
+            "workload": self.workload,
+            "chaos": { "for": "20s", "kinds": KINDS }
+        });
+        let scenario: Scenario = serde_json::from_value(scenario).unwrap();
+        let mut prepared = system.prepare(&scenario).ok()?;
+        assert!(prepared.imitate_real_servers());
+        Some(prepared)
+    }
+}
+
+/// The failures in some samples. A sample ends at its first failure, as a search does.
+#[derive(Default)]
+struct Failures {
+    count: u64,
+    run_count: u64,
+}
+
+fn search(scenario: &dyn PreparedScenario, sample_count: u64) -> Failures {
+    let first_failure = |sample: u64| {
+        let fails = |number: &u64| scenario.run(sample * SAMPLE_SIZE + number).violation.is_some();
+        (0..SAMPLE_SIZE).find(fails)
+    };
+    let firsts: Vec<_> = (0..sample_count).into_par_iter().map(first_failure).collect();
+    let mut failures = Failures::default();
+    for first in firsts {
+        failures.count += u64::from(first.is_some());
+        failures.run_count += first.map_or(SAMPLE_SIZE, |number| number + 1);
+    }
+    failures
+}
+
+fn measure(system: &dyn AnySystem, subject: &Subject, is_aside: bool, sample_count: u64) {
+    let id = subject.id;
+    let sound = subject.prepare(system, None).expect("the settings suit the system");
+    assert_eq!(search(&*sound, sample_count.div_ceil(4)).count, 0, "`{id}` fails without a bug");
+    let mut bugs = Vec::from_iter(system.mutants().iter().map(|bug| bug.id));
+    bugs.sort_unstable();
+    let mut bug_count = 0;
+    let mut found_count = 0;
+    for (index, bug) in bugs.into_iter().enumerate() {
+        if index.is_multiple_of(3) != is_aside {
+            continue;
+        }
+        let Some(scenario) = subject.prepare(system, Some(bug)) else { continue };
+        let failures = search(&*scenario, sample_count);
+        println!(
+            "{bug:<50} {:>6.2} % of the runs {:>4.0} % of the samples",
+            100.0 * failures.count as f64 / failures.run_count as f64,
+            100.0 * failures.count as f64 / sample_count as f64
+        );
+        bug_count += 1;
+        found_count += failures.count;
+    }
+    let mean = found_count as f64 / sample_count as f64;
+    println!("{SAMPLE_SIZE} runs find {mean:.2} of these {bug_count} bugs of `{id}`.\n");
+}
+
+fn main() {
+    // Cargo adds `--bench`.
+    let words = Vec::from_iter(std::env::args().skip(1).filter(|word| !word.starts_with('-')));
+    let sample_count = words.iter().find_map(|word| word.parse().ok());
+    let has = |wanted: &str| words.iter().any(|word| word == wanted);
+    let registry = registry();
+    let subjects = subjects();
+    let names_systems = subjects.iter().any(|subject| has(subject.id));
+    for subject in &subjects {
+        if !names_systems || has(subject.id) {
+            let system = registry.find(subject.id).expect("the features include this system");
+            measure(system, subject, has("aside"), sample_count.unwrap_or(USUAL_SAMPLE_COUNT));
+        }
+    }
+}
