@@ -97,6 +97,8 @@ impl Server {
         cx.arm((), Window::exactly(self.timing.heartbeat));
     }
 
+    /// A new member counts as if it had answered the previous round. No majority consists of new members, because a change adds
+    /// only one.
     fn progress_of(&mut self, node: NodeId) -> &mut Progress {
         let fresh = Progress { sent: self.end().1, stored: 0, round: self.round - 1 };
         self.progress.entry(node).or_insert(fresh)

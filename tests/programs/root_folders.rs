@@ -93,8 +93,9 @@ fn the_result_names_a_changed_file_with_hard_links_and_the_runs_stay_those_of_a_
     let run = || folder.run("run s.json --programs p.json", 0).stdout;
     assert!(!run().contains("hard links"));
     let fingerprints = folder.fingerprints();
-    fs::hard_link(folder.0.path().join("root/etc/db.conf"), folder.0.path().join("link")).unwrap();
-    assert_has(&run(), "has changed `/etc/db.conf`, which has hard links");
+    fs::hard_link(folder.0.path().join("root/etc/db.conf"), folder.0.path().join("root/link"))
+        .unwrap();
+    assert_has(&run(), "may have changed `/etc/db.conf`, which has other hard links");
     assert_eq!(folder.fingerprints(), fingerprints);
 }
 

@@ -197,7 +197,7 @@ pub(crate) struct Kernel {
     /// The nodes without a host name in this step, and those whose name a program has missed.
     pub(crate) unknown_names: NodeSet,
     pub(crate) missed_names: NodeSet,
-    /// Those of this step.
+    /// The departures from a real computer in this step.
     pub(crate) departures: Vec<Departure>,
     /// The socket of the name server, unless a program has taken its port.
     name_server: Option<c_int>,

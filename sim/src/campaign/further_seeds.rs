@@ -43,10 +43,12 @@ pub fn find_expected_failure(
         let Some(outcome) = outcome else { return ControlFlow::Break(()) };
         runs += 1;
         events = events.saturating_add(outcome.events);
-        monitor.see_further_seeds(runs);
         found = Some(outcome).filter(|outcome| !needs_further_seed(scenario, outcome));
-        let is_over = found.is_some() || events >= MAX_EVENTS;
-        if is_over { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        if found.is_some() || events >= MAX_EVENTS {
+            return ControlFlow::Break(());
+        }
+        monitor.see_further_seeds(runs);
+        ControlFlow::Continue(())
     })?;
     Ok((runs, found))
 }

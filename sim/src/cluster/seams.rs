@@ -248,7 +248,7 @@ impl<M: Machine> Cluster<M> {
     ) -> bool {
         let has_data = match &self.operating_system {
             Some(system) => system.has_new_data(message),
-            // A state machine needs a receiver only while a fault waits.
+            // For state machines, the receiver is recorded only while a fault waits for a seam.
             None => !self.seam_watches.is_empty(),
         };
         let process = &mut self.processes[process_index];

@@ -301,7 +301,7 @@ pub trait PreparedScenario: Send + Sync {
     }
 
     /// Gives state machines ordered links and the random faults of real servers, so that a benchmark can measure those. Returns
-    /// false if the scenario has no role or no random faults.
+    /// false if the scenario has no random faults, or if a trial shows no failover.
     #[doc(hidden)]
     fn imitate_real_servers(&mut self) -> bool {
         false

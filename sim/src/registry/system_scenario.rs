@@ -468,8 +468,9 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
     }
 
     fn explicit(&self, seed: u64) -> Option<Scenario> {
-        // A replayed history has no faults to leave out.
-        if self.scenario.choices.is_some() {
+        // A replayed history has no faults to leave out, and no file can ask for an imitation of servers.
+        let is_imitation = self.survey.get().is_some_and(|survey| survey.imitates_servers);
+        if self.scenario.choices.is_some() || is_imitation {
             return None;
         }
         if let Some(scenario) = self.without_explore() {

@@ -2,6 +2,7 @@
 //! measure how often a plan finds a rare bug. The benchmark `plans` measures that here.
 //!
 //! The machines have neither printed lines nor named files, and resets of connections and rests of threads do nothing to them.
+//! A message on a cut link is lost for good, as if the servers replaced their connections, whereas TCP may still deliver it.
 
 use super::Run;
 use super::survey::{Moment, ProgramEvent};

@@ -1,9 +1,9 @@
 //! Measures how often the random faults of real servers find the planted bugs of state machines that stand in for them.
 //!
 //! A minute of searching gives three real servers about 25 runs. So the figure that counts is the number of bugs that 25
-//! consecutive seeds find. Every third bug of each system is kept aside: tune the plan on the others.
+//! consecutive seeds find. Tune the plan without the word `aside`, which measures the bugs that are kept for the final figure.
 //!
-//! Arguments: the number of samples of 25 seeds, then `tuning` or `aside`, and then the names of systems.
+//! Arguments: the number of samples of 25 seeds, the word `aside`, and the names of systems. All are optional.
 
 #![expect(clippy::float_arithmetic, reason = "no run depends on these figures")]
 
@@ -19,6 +19,20 @@ use serde_json::{Value, json};
 
 const SAMPLE_SIZE: u64 = 25;
 const USUAL_SAMPLE_COUNT: u64 = 200;
+
+/// The plan is tuned on these. All other bugs are kept aside.
+const TUNED_BUGS: [&str; 10] = [
+    "raft/always-truncates",
+    "raft/applies-twice",
+    "raft/commits-old-terms",
+    "raft/compares-log-lengths",
+    "raft/forgets-vote",
+    "raft/keeps-calls",
+    "raft/reads-before-commit",
+    "raft/reads-without-quorum",
+    "raft/votes-for-stale-logs",
+    "raft/votes-twice",
+];
 
 /// The kinds of faults that real servers get by default.
 const KINDS: [&str; 11] = [
@@ -74,7 +88,7 @@ fn subjects() -> [Subject; 3] {
 }
 
 impl Subject {
-    /// Returns `None` if the bug needs other settings.
+    /// Returns `None` if the bug needs other settings, or lets the trial see no failover.
     fn prepare(
         &self,
         system: &dyn AnySystem,
@@ -91,8 +105,7 @@ impl Subject {
         });
         let scenario: Scenario = serde_json::from_value(scenario).unwrap();
         let mut prepared = system.prepare(&scenario).ok()?;
-        assert!(prepared.imitate_real_servers());
-        Some(prepared)
+        prepared.imitate_real_servers().then_some(prepared)
     }
 }
 
@@ -119,17 +132,23 @@ fn search(scenario: &dyn PreparedScenario, sample_count: u64) -> Failures {
 
 fn measure(system: &dyn AnySystem, subject: &Subject, is_aside: bool, sample_count: u64) {
     let id = subject.id;
-    let sound = subject.prepare(system, None).expect("the settings suit the system");
-    assert_eq!(search(&*sound, sample_count.div_ceil(4)).count, 0, "`{id}` fails without a bug");
     let mut bugs = Vec::from_iter(system.mutants().iter().map(|bug| bug.id));
+    bugs.retain(|bug| TUNED_BUGS.contains(bug) != is_aside);
     bugs.sort_unstable();
+    if bugs.is_empty() {
+        return;
+    }
+    let sound = subject.prepare(system, None).expect("the settings suit the system");
+    assert_eq!(search(&*sound, sample_count).count, 0, "`{id}` fails without a bug");
     let mut bug_count = 0;
     let mut found_count = 0;
-    for (index, bug) in bugs.into_iter().enumerate() {
-        if index.is_multiple_of(3) != is_aside {
+    for bug in bugs {
+        let Some(scenario) = subject.prepare(system, Some(bug)) else {
+            println!(
+                "{bug:<50} is left out, because it needs other settings or prevents a failover"
+            );
             continue;
-        }
-        let Some(scenario) = subject.prepare(system, Some(bug)) else { continue };
+        };
         let failures = search(&*scenario, sample_count);
         println!(
             "{bug:<50} {:>6.2} % of the runs {:>4.0} % of the samples",

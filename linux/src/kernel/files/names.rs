@@ -44,7 +44,7 @@ impl Kernel {
 
     /// Returns the file that a name stands for, if the name can be taken away.
     fn removable_file(&mut self, node: Node) -> Outcome<FileId> {
-        match self.make_changeable(node)? {
+        match self.make_own(node)? {
             Node::Own(file) if self.files.tree.is_pinned(file) => Err(Errno::EBUSY.into()),
             Node::Own(file) => Ok(file),
             _ => Err(Errno::EROFS.into()),
@@ -178,7 +178,7 @@ fn add_name(kernel: &mut Kernel, old: &UserPath, new: &UserPath, flags: c_int) -
         return Err(Errno::ENOENT.into());
     }
     let folder = kernel.changeable_folder(&place)?;
-    let node = kernel.make_changeable(node)?;
+    let node = kernel.make_own(node)?;
     let Node::Own(file) = node else { return Err(Errno::EXDEV.into()) };
     if kernel.file_system_of_own(file) != kernel.file_system_of_own(folder) {
         return Err(Errno::EXDEV.into());

@@ -133,13 +133,21 @@ impl Files {
 }
 
 impl Kernel {
-    /// Turns a file of the root folder into an own one. Only the mappings that it has so far keep its old content.
+    /// Prepares a change of the content or the attributes of a file.
     pub(super) fn make_changeable(&mut self, node: Node) -> Outcome<Node> {
-        let Node::Real(real) = node else { return Ok(node) };
-        if self.files.tree.is_of_root(node) && self.files.tree.real.entry(real).has_hard_links {
+        if let Node::Real(real) = node
+            && self.files.tree.is_of_root(node)
+            && self.files.tree.real.entry(real).has_hard_links
+        {
             let path = String::from_utf8_lossy(&self.path_of(node)).into_owned();
             self.departures.push(Departure::BrokenHardLink(path));
         }
+        self.make_own(node)
+    }
+
+    /// Turns a file of the root folder into an own one. Only the mappings that it has so far keep its old content.
+    pub(super) fn make_own(&mut self, node: Node) -> Outcome<Node> {
+        let Node::Real(real) = node else { return Ok(node) };
         let files = &mut self.files;
         let entry = files.tree.real.entry(real);
         let file = match &entry.link_target {

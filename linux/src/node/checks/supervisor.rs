@@ -120,7 +120,7 @@ fn note_departures(report: &mut Report) {
                 "`{kind}` has changed its user, and a missing `chown` would go unnoticed, because files have no owners here"
             ),
             Departure::BrokenHardLink(path) => format!(
-                "`{kind}` has changed `{path}`, which has hard links in the root folder; as in a container, its other names keep the old file"
+                "`{kind}` may have changed `{path}`, which has other hard links; as in a container, those keep the old file"
             ),
         });
     }

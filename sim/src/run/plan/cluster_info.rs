@@ -242,16 +242,29 @@ impl<'s> ClusterInfo<'s> {
         }
     }
 
+    /// Returns the kind of the nodes that have had this role in the trial.
+    pub(super) fn kind_with_role(&self, role: &'static str) -> Option<&NodeKind> {
+        let event = ProgramEvent::Role { name: role, begins: true };
+        let moment = self.survey.moments.iter().find(|moment| moment.event == event)?;
+        self.named_kinds.iter().find(|kind| kind.nodes == moment.nodes)
+    }
+
     /// Returns the target for a random node that could have this role, but does not.
     pub(super) fn follower_of(&self, role: &'static str) -> Target {
         let holders = Box::new(Target::Named(role.to_owned()));
-        let event = ProgramEvent::Role { name: role, begins: true };
-        let moment = self.survey.moments.iter().find(|moment| moment.event == event);
-        let kind = self.named_kinds.iter().find(|it| moment.is_some_and(|m| m.nodes == it.nodes));
-        match kind {
+        match self.kind_with_role(role) {
             Some(kind) => Target::Any { word: kind.name.to_owned(), other_than: Some(holders) },
             None => Target::OtherThan { target: holders, random: None },
         }
+    }
+
+    /// Returns true if the holders of this role are servers that random faults of this kind may hit.
+    pub(super) fn may_hit(&self, role: &'static str, kind: ChaosKind) -> bool {
+        let is_exposed = |holders: &NodeKind| {
+            holders.nodes.difference(self.servers).is_empty()
+                && !holders.spared_from.contains(&kind.into())
+        };
+        self.allows(kind) && self.kind_with_role(role).is_none_or(is_exposed)
     }
 
     pub(super) fn allows(&self, kind: ChaosKind) -> bool {

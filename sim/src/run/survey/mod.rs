@@ -99,7 +99,8 @@ impl Survey {
         !receivers.is_empty() && !receivers.contains(&kind.name)
     }
 
-    /// Returns the survey with which state machines get the random faults of real servers. They need a role, and random faults.
+    /// Returns the survey with which state machines get the random faults of real servers. They need a role, a failover and random
+    /// faults.
     pub(crate) fn of_imitated_servers(
         system: &dyn ConfiguredSystem,
         run: &RunVariant<'_>,
@@ -109,7 +110,7 @@ impl Survey {
         let role = system.target_words().first()?;
         let trial = run(&trial_scenario(system, chaos, Some(role)), SEED, None)?;
         Some(Self {
-            failover_time: time_until_successor(&trial, role),
+            failover_time: Some(time_until_successor(&trial, role)?),
             failover_role: Some(role),
             moments: usual_moments(NodeSet::first(scenario.cluster.nodes), role, chaos.lasts.0),
             imitates_servers: true,

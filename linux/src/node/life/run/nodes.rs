@@ -43,7 +43,7 @@ pub(crate) struct NodeRecord {
     held_up_until: Span,
     /// True if a client has sent a packet or answered a request. An earlier exit cannot be the effect of a fault on its servers.
     has_worked_as_client: bool,
-    /// The first one of each sort.
+    /// The first departure of each variant.
     departures: Vec<Departure>,
     /// The lines that have not taken effect yet. If the files keep the whole step in which a crash has fallen, the lines of that
     /// step must count, too. The next life passes them on.

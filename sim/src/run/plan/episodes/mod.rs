@@ -72,6 +72,11 @@ const QUORUM_EPISODES: [Episode; 4] = [
     ("power failures of a majority", 2, ChaosKind::PowerLoss, kinds::blackout),
     ("changing partitions", 2, ChaosKind::Partition, kinds::partitions),
 ];
+/// These take the place of a succession of leaders, if the servers cannot have one.
+const HANDOVER_EPISODES: [Episode; 2] = [
+    ("restarts between two quorums", 6, ChaosKind::Partition, kinds::handover),
+    ("leaders that lose writes", 2, ChaosKind::PowerLoss, outputs::lost_writes),
+];
 /// This one also needs a role.
 const STALE_LEADERS: Episode = ("stale leaders", 12, ChaosKind::Partition, elections::stale_leader);
 const STALLED_WRITERS: Episode =
@@ -98,6 +103,9 @@ pub(super) fn random_faults(
     }
     if has_quorums {
         all.extend(&QUORUM_EPISODES);
+        if !succession::suits(cluster) {
+            all.extend(&HANDOVER_EPISODES);
+        }
         if !cluster.roles.is_empty() {
             all.push(&STALE_LEADERS);
         }

@@ -38,7 +38,7 @@ enum Term {
     Lagging,
 }
 
-/// The terms of the leader at the beginning of a series, with their weights. Only then is no other server away.
+/// The terms of the leader at the beginning of a series, with their weights. During later terms, another server is mostly away.
 const FIRST_TERMS: [(Term, u32); 6] = [
     (Term::Mute, 30),
     (Term::Deaf, 15),
@@ -73,7 +73,7 @@ enum Fall {
 /// The election whose winner the faults of one term wait for.
 #[derive(Clone, Copy)]
 struct Election {
-    /// It counts from the beginning of the series. 0 stands for the election of the present leader.
+    /// The number of elections since the series began. 0 stands for the present leader.
     nth: u32,
     within: Span,
 }
@@ -89,13 +89,14 @@ struct Succession<'s> {
 
 /// Returns true if the cluster has a role with a measured failover, and allows the faults that each term needs.
 pub(in crate::run::plan) fn suits(cluster: &ClusterInfo<'_>) -> bool {
-    cluster.survey.failover().is_some() && cluster.allows(ChaosKind::Delay)
+    let Some((role, _)) = cluster.survey.failover() else { return false };
+    [ChaosKind::Delay, ChaosKind::Partition].iter().all(|kind| cluster.may_hit(role, *kind))
 }
 
 /// Returns the faults of one run.
 pub(in crate::run::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: SeededRng) -> FaultList {
     let Some((role, failover)) = cluster.survey.failover() else { return Vec::new() };
-    // A warm-up does not delay the faults that wait from the very beginning.
+    // The faults begin after time 0, so that the warm-up delays all faults of a series alike.
     let now = Span::micros(1);
     let script = Script { cluster, rng, longest: failover, now, faults: Vec::new() };
     let mut succession = Succession { script, role, failover, pace: failover, next_id: FIRST_ID };
@@ -148,12 +149,15 @@ impl Succession<'_> {
             Term::Unanswered => self.tenths(4, 15),
             Term::Lagging => self.tenths(10, 25),
         };
-        // The end of this mild fault is the end of the term, and its target is the leader.
+        // This delay marks the term: the fall waits for its end, and hits its target.
         let id = self.next_id;
         self.next_id += 1;
-        let delay = Fault::delay(self.winner_of(election), lag);
+        let winner = if election.nth == 0 { holder_of(self.role) } else { SeamTarget::Node.into() };
+        let delay = Fault::delay(winner.clone(), lag);
         self.add_at(election, Fault { dice: Some(id), ..delay }, length);
-        if let Some(hindrance) = self.hindrance(term, election) {
+        // A deposed leader may still claim the role, so another fault could choose another holder.
+        let leader = if election.nth == 0 { Target::Fault(id) } else { winner };
+        if let Some(hindrance) = self.hindrance(term, leader) {
             // No message may slip through before the fall.
             let mut lasts = length + round_trip;
             if term == Term::Lagging && self.script.percent(30) {
@@ -166,12 +170,7 @@ impl Succession<'_> {
         length
     }
 
-    fn winner_of(&self, election: Election) -> Target {
-        if election.nth == 0 { holder_of(self.role) } else { SeamTarget::Node.into() }
-    }
-
-    fn hindrance(&mut self, term: Term, election: Election) -> Option<Fault> {
-        let leader = self.winner_of(election);
+    fn hindrance(&mut self, term: Term, leader: Target) -> Option<Fault> {
         let script = &mut self.script;
         let servers = script.programs();
         match term {
@@ -193,16 +192,16 @@ impl Succession<'_> {
     /// Deposes the target of the fault with this id when that fault ends.
     fn add_fall(&mut self, term: Term, id: u32, within: Span) {
         let cluster = self.script.cluster;
-        let if_allowed = |kind, weight| if cluster.allows(kind) { weight } else { 0 };
+        let if_allowed = |kind, weight| if cluster.may_hit(self.role, kind) { weight } else { 0 };
         let weights = [
-            (Fall::Stop, 15),
-            (Fall::StopOfAll, 25),
+            (Fall::Stop, if_allowed(ChaosKind::Crash, 15)),
+            (Fall::StopOfAll, if_allowed(ChaosKind::Crash, 25)),
             (Fall::Pause, if_allowed(ChaosKind::Pause, 10)),
             (Fall::Cut, if_allowed(ChaosKind::Loss, 35)),
             (Fall::Clog, if_allowed(ChaosKind::Clog, 20)),
         ];
         let mut fall = self.script.weighted(&weights).unwrap_or(Fall::Stop);
-        if term == Term::SlowDisks {
+        if term == Term::SlowDisks && cluster.may_hit(self.role, ChaosKind::Crash) {
             fall = Fall::StopOfAll;
         }
         let mut away = self.tenths(12, 24);
@@ -247,8 +246,11 @@ impl Succession<'_> {
 mod tests {
     use super::*;
     use crate::cluster::rng::RandomSource;
+    use crate::run::imitation::usual_moments;
     use crate::run::plan::episodes::tests::cluster;
     use crate::run::survey::Survey;
+    use crate::scenario::AnyKind;
+    use crate::system::NodeKind;
     use interregnum_core::NodeSet;
 
     fn runs(kinds: &[ChaosKind], length: Span) -> Vec<FaultList> {
@@ -278,6 +280,27 @@ mod tests {
                 }
             }
         }
+    }
+
+    #[test]
+    fn leaders_that_are_spared_from_delays_get_no_succession() {
+        let mut db = NodeKind::new("db", NodeSet::first(3));
+        let survey = Survey {
+            failover_time: Some(Span::secs(1)),
+            failover_role: Some("leader"),
+            moments: usual_moments(db.nodes, "leader", Span::secs(20)),
+            ..Survey::default()
+        };
+        let mut cluster = ClusterInfo {
+            survey: &survey,
+            servers: db.nodes,
+            named_kinds: vec![db.clone()],
+            ..cluster(ChaosKind::ALL, Span::millis(9), Span::secs(20))
+        };
+        assert!(suits(&cluster));
+        db.spared_from = vec![AnyKind::Delay];
+        cluster.named_kinds = vec![db];
+        assert!(!suits(&cluster));
     }
 
     #[test]
