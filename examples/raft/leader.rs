@@ -82,8 +82,7 @@ impl Server {
     pub(super) fn replicate(&mut self, cx: &mut Context<'_, Self>) {
         let is_heard = self.has_majority(|progress| progress.round + MAX_OPEN_ROUNDS > self.round);
         if !is_heard && !cx.has_bug("leads-while-deaf") {
-            self.step_down(cx);
-            return cx.arm((), self.timing.election);
+            return self.step_down(cx);
         }
         self.round += 1;
         for node in self.members().iter() {

@@ -151,6 +151,9 @@ impl Server {
     }
 
     pub(super) fn step_down(&mut self, cx: &mut Context<'_, Self>) {
+        if self.leads() {
+            cx.arm((), self.timing.election);
+        }
         self.role = Role::Follower;
         // Another leader may put other entries in their places.
         if self.writes.is_empty() || !cx.has_bug("keeps-calls") {
