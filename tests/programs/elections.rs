@@ -36,6 +36,35 @@ fn a_role_expires_after_the_last_line_that_begins_it() {
     assert_has(&run("2500ms", 1), "`leader` at once");
 }
 
+fn pause_of_first_node(length: &str, duration: &str) -> Value {
+    let pause = json!({ "at": "1500ms", "for": length, "pause": { "target": "db-0" } });
+    json!({ "faults": [pause], "duration": duration })
+}
+
+#[test]
+fn a_leader_that_never_yields_fails_even_after_a_long_pause() {
+    let run = |seconds, code| {
+        let folder = with_leaders(&late_resignation(seconds), json!({ "overlap": "2s" }));
+        folder.run_with(2, pause_of_first_node("40s", "45s"), code)
+    };
+    run("42", 0);
+    assert_has(&run("999", 1), "beside the time that a pause excuses");
+}
+
+#[test]
+fn a_pause_excuses_one_late_claim_of_a_role_but_no_further_one() {
+    let run = |late_claims: u8, code| {
+        let script = format!(
+            "(if [ {{index}} = 0 ]; then sleep 1; echo leads; sleep 1; for n in $(seq {late_claims}); do echo leads; sleep 0.5; done; \
+             else sleep 4; while echo leads; do sleep 0.5; done; fi) &"
+        );
+        let folder = with_leaders(&script, json!({ "ends": null, "expires_after": "1s" }));
+        folder.run_with(2, pause_of_first_node("5s", "12s"), code)
+    };
+    run(1, 0);
+    assert_has(&run(3, 1), "`leader` at once");
+}
+
 #[test]
 fn times_of_a_role_that_can_have_no_effect_are_refused() {
     for (role, expected) in [
@@ -49,7 +78,7 @@ fn times_of_a_role_that_can_have_no_effect_are_refused() {
 
 #[test]
 fn with_full_recovery_a_role_is_required_while_enough_nodes_run() {
-    let script = "[ {index} != 0 ] || echo leads; (while sleep 0.5; do :; done) &";
+    let script = "[ {index} != 0 ] || echo leads";
     let folder = with_leaders(script, json!({ "required_within": "2s" }));
     let crash = json!({ "at": "100ms", "for": "4s", "crash": { "target": "db-0" } });
     let scenario = json!({ "faults": [crash], "calm": { "healed": [0, 1, 2] } });
@@ -62,6 +91,23 @@ fn with_full_recovery_a_role_is_required_while_enough_nodes_run() {
     assert_has(&folder.run_with(3, scenario.clone(), 1), "has the role `leader` since");
     folder.edit("p.json", |file| file["servers"][0]["needs"] = 3.into());
     folder.run_with(3, scenario, 0);
+}
+
+#[test]
+fn with_full_recovery_a_role_that_is_lost_after_the_faults_needs_a_new_holder() {
+    let run = |successor, code| {
+        let script = format!("(echo leads; sleep 3; echo follows; sleep 3; {successor}) &");
+        let script = format!("[ {{index}} != 0 ] || {script}");
+        let folder = with_leaders(&script, json!({ "required_within": "5s" }));
+        folder.edit("p.json", |file| {
+            file["servers"][0]["needs"] = 2.into();
+            file["recovers_fully"] = "5s".into();
+        });
+        let crash = json!({ "at": "100ms", "for": "900ms", "crash": { "target": "db-1" } });
+        folder.run_with(2, json!({ "faults": [crash], "duration": "1s" }), code)
+    };
+    run("echo leads", 0);
+    assert_has(&run("true", 1), "has the role `leader` since");
 }
 
 /// The clients take turns by the clock: each may get the lock only in one second of four. It reports

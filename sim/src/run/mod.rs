@@ -101,6 +101,9 @@ const CANCEL_CHECK_INTERVAL: u64 = 1 << 10;
 /// The time between two looks at real programs that are still starting or stopping.
 const POLL_INTERVAL: Span = Span::millis(10);
 
+/// The time between two looks at real programs without clients. All of them may sleep through a limit.
+const TICK_INTERVAL: Span = Span::millis(100);
+
 /// The nodes of client programs that a healthy core needs. One is too few, because it may be a client that only reads.
 const CLIENTS_OF_CORE: u32 = 2;
 
@@ -387,7 +390,7 @@ impl<'r, S: System> Run<'r, S> {
                 }
                 self.check_cancelled()?;
             }
-            events_left -= 1;
+            events_left -= u64::from(event != ScheduledEvent::Tick);
             if self.cluster.in_flight_count() > MAX_IN_FLIGHT {
                 return Ok(Observed::Inconclusive(self.describe_message_limit()));
             }
@@ -447,6 +450,19 @@ impl<'r, S: System> Run<'r, S> {
             }
         }
         self.timeline.schedule(self.plan.calm_at, ScheduledEvent::Calm);
+        if self.profile.waits_until_ready
+            && self.clients.calls_made.is_empty()
+            && self.system.recovers_fully(self.setup).is_some()
+        {
+            self.timeline.schedule(start.after(TICK_INTERVAL), ScheduledEvent::Tick);
+        }
+    }
+
+    #[cold]
+    fn tick(&mut self) {
+        let now = self.timeline.time();
+        self.timeline.observers.after_tick(&self.cluster, now);
+        self.timeline.schedule(now.after(TICK_INTERVAL), ScheduledEvent::Tick);
     }
 
     #[cold]
@@ -583,6 +599,7 @@ impl<'r, S: System> Run<'r, S> {
             ScheduledEvent::End => self.postpone(event),
             ScheduledEvent::Reseed => self.reseed(),
             ScheduledEvent::AwaitPrograms => self.await_programs(),
+            ScheduledEvent::Tick => self.tick(),
         }
     }
 

@@ -304,6 +304,14 @@ impl<'r, M: Machine> Observers<'r, M> {
         });
     }
 
+    /// Shows the time to the checks that watch steps, as a step of the first process that has changed nothing.
+    pub(crate) fn after_tick(&mut self, cluster: &Cluster<M>, now: TrueTime) {
+        let process = cluster.process_at(0).id;
+        self.show_to_step_watchers(cluster, now, process, |check, view, report| {
+            check.after_step(process, view, report)
+        });
+    }
+
     fn show_to_step_watchers(
         &mut self,
         cluster: &Cluster<M>,

@@ -32,11 +32,20 @@ pub(crate) struct RoleDuringFaults {
     /// The first start has limits of its own.
     has_fault_begun: bool,
     vacant_since: Option<TrueTime>,
+    /// True if that vacancy has outlasted the limit.
+    is_overdue: bool,
 }
 
 impl RoleDuringFaults {
     pub(crate) const fn new(property: &'static Property, role: &'static str, within: Span) -> Self {
-        Self { property, role, within, has_fault_begun: false, vacant_since: None }
+        Self {
+            property,
+            role,
+            within,
+            has_fault_begun: false,
+            vacant_since: None,
+            is_overdue: false,
+        }
     }
 }
 
@@ -64,10 +73,12 @@ impl<M: RunsPrograms> Check<M> for RoleDuringFaults {
         };
         if is_held || !self.has_fault_begun {
             self.vacant_since = None;
+            self.is_overdue = false;
             return;
         }
         let since = *self.vacant_since.get_or_insert(view.now());
-        if view.now().since(since) > self.within {
+        self.is_overdue = view.now().since(since) > self.within;
+        if self.is_overdue {
             let text = format!(
                 "no node that runs and reaches another has the role `{}` since {since}, although the faults have not \
                  changed and enough nodes can serve; the limit is {}",
@@ -75,6 +86,16 @@ impl<M: RunsPrograms> Check<M> for RoleDuringFaults {
             );
             report.fail_if_stable_for(self.within, Failure::new(self.property, text));
         }
+    }
+
+    /// A role that is lost in the calm phase must find a holder again.
+    fn settled(&self) -> bool {
+        self.vacant_since.is_none() || self.is_overdue
+    }
+
+    fn needs_overtime(&self, now: TrueTime) -> bool {
+        let is_recent = |since: TrueTime| now <= since.after(self.within.times(2));
+        !self.is_overdue && self.vacant_since.is_some_and(is_recent)
     }
 
     fn tallies(&self) -> Vec<PropertyCounts> {

@@ -5,7 +5,7 @@ use crate::node::life::facts::{Action, Fact};
 use crate::node::life::mixed::RunsPrograms;
 use crate::node::life::run::nodes::NodeRecord;
 use crate::node::life::run::read_node;
-use crate::node::logs::lines::{MAX_SHOWN_CHARS, escaped};
+use crate::node::logs::lines::{MAX_SHOWN_CHARS, escaped, matches};
 use interregnum_core::{NodeId, ProcessId, Span};
 use interregnum_sim::check::{
     Check, Failure, Property, PropertyCounts, PropertyKind, Report, View,
@@ -24,7 +24,10 @@ pub(crate) struct UniqueRole {
     terms: BTreeMap<String, (NodeId, TrueTime)>,
     /// The nodes that have the role without a term, each with the time at which it began.
     holders: BTreeMap<NodeId, TrueTime>,
+    /// The latest pause of each node that has resumed.
+    resumptions: BTreeMap<NodeId, Resumption>,
     overlap: Option<Overlap>,
+    measured_at: TrueTime,
     allowed_overlap: Span,
     /// Stands in for the failure of an overlap that is too long, until its whole length is known.
     early_failure: Option<Failure>,
@@ -39,6 +42,14 @@ struct Overlap {
     length: Span,
     /// `None` during such a time.
     measured_until: Option<TrueTime>,
+}
+
+/// A pause may delay one line of `begins`. A later one shows that the node still claims the role, and ends its excuse.
+#[derive(Default)]
+struct Resumption {
+    first_claim_at: Option<TrueTime>,
+    /// The time of that later line, and the end of the excuse that it has cut short.
+    second_claim: Option<(TrueTime, Span)>,
 }
 
 impl UniqueRole {
@@ -59,7 +70,9 @@ impl UniqueRole {
             counts,
             terms: BTreeMap::new(),
             holders: BTreeMap::new(),
+            resumptions: BTreeMap::new(),
             overlap: None,
+            measured_at: TrueTime::ZERO,
             allowed_overlap,
             early_failure: None,
             ambiguous_line: None,
@@ -84,19 +97,61 @@ impl UniqueRole {
         self.holders.keys().filter(|node| !read_node(**node, NodeRecord::is_paused)).count() > 1
     }
 
+    /// Returns the time until which pauses and rests excuse a node, or `None` while it is paused.
+    fn excused_until(&self, node: NodeId) -> Option<TrueTime> {
+        let until = read_node(node, |it| (!it.is_paused()).then(|| it.held_up_until()))?;
+        let end = TrueTime::ZERO.after(until);
+        match self.resumptions.get(&node).and_then(|it| it.second_claim) {
+            // A later rest is a new excuse.
+            Some((at, cut_end)) if cut_end == until => Some(end.min(at)),
+            _ => Some(end),
+        }
+    }
+
+    fn note_claim(&mut self, node: NodeId, now: TrueTime) {
+        if let Some(resumption) = self.resumptions.get_mut(&node)
+            && *resumption.first_claim_at.get_or_insert(now) < now
+        {
+            resumption
+                .second_claim
+                .get_or_insert((now, read_node(node, NodeRecord::held_up_until)));
+        }
+    }
+
+    /// Returns the first two holders that have no excuse, and the time since which that is true.
+    fn unexcused_rivals(&self, now: TrueTime) -> Option<([(NodeId, TrueTime); 2], TrueTime)> {
+        let mut running = Vec::new();
+        for (&node, &since) in &self.holders {
+            if let Some(until) = self.excused_until(node).filter(|until| *until <= now) {
+                running.push((since, node, since.max(until)));
+            }
+        }
+        running.sort_unstable();
+        let [first, second, ..] = running[..] else { return None };
+        Some(([(first.1, first.0), (second.1, second.0)], first.2.max(second.2)))
+    }
+
+    /// Returns the length that the overlap has now. An excuse may have ended since the last step.
+    fn length_at(&self, now: TrueTime) -> Span {
+        let measured = self.overlap.as_ref().map_or(Span::ZERO, |overlap| overlap.length);
+        let mut start = self.overlap.as_ref().and_then(|overlap| overlap.measured_until);
+        if start.is_none() {
+            start = self.unexcused_rivals(now).map(|(_, since)| since.max(self.measured_at));
+        }
+        measured + start.map_or(Span::ZERO, |start| now.since(start))
+    }
+
     /// Measures the overlap until now. Call this before each change of the holders.
     fn measure(&mut self, now: TrueTime) {
-        if let Some(overlap) = &mut self.overlap
-            && let Some(until) = overlap.measured_until.take()
-        {
-            overlap.length = overlap.length + now.since(until);
+        let length = self.length_at(now);
+        self.measured_at = now;
+        let rivals = self.unexcused_rivals(now).map(|(rivals, _)| rivals);
+        if let Some(rivals) = rivals {
+            self.overlap.get_or_insert(Overlap { rivals, length, measured_until: None });
         }
-        let mut running = Vec::from_iter(self.holders.iter().map(|(node, since)| (*node, *since)));
-        running.retain(|(node, _)| !read_node(*node, |it| it.is_held_up(Span::nanos(now.0))));
-        running.sort_by_key(|(_, since)| *since);
-        if let [first, second, ..] = running[..] {
-            let new = Overlap { rivals: [first, second], length: Span::ZERO, measured_until: None };
-            self.overlap.get_or_insert(new).measured_until = Some(now);
+        if let Some(overlap) = &mut self.overlap {
+            overlap.length = length;
+            overlap.measured_until = rivals.map(|_| now);
         }
         if let Some(overlap) = &self.overlap
             && self.early_failure.is_none()
@@ -136,6 +191,9 @@ impl UniqueRole {
         if self.has_rivals() {
             when += " or more";
         }
+        if overlap.rivals.iter().any(|(node, _)| self.resumptions.contains_key(node)) {
+            when += ", beside the time that a pause excuses";
+        }
         if self.allowed_overlap > Span::ZERO {
             when += &format!("; `overlap` allows {}", self.allowed_overlap);
         } else if !self.has_rivals() {
@@ -147,13 +205,18 @@ impl UniqueRole {
 
 impl<M: RunsPrograms> Check<M> for UniqueRole {
     fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Fact, EventKind::Crashed, EventKind::Halted, EventKind::Paused])
+        use EventKind::{Crashed, Fact, Halted, Paused, Resumed};
+        EventKinds::of(&[Fact, Crashed, Halted, Paused, Resumed])
     }
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
         let Some(ProcessId { node, .. }) = event.process() else { return };
         if event.kind() == EventKind::Paused {
             return self.measure(view.now());
+        }
+        if event.kind() == EventKind::Resumed {
+            self.resumptions.insert(node, Resumption::default());
+            return;
         }
         let Event::Fact { fact, .. } = *event else {
             return self.remove_holder(node, view.now(), report);
@@ -166,6 +229,9 @@ impl<M: RunsPrograms> Check<M> for UniqueRole {
         match action {
             Action::Printed(line) if own.is_ambiguous(line.text()) => {
                 self.ambiguous_line.get_or_insert_with(|| escaped(line.text(), MAX_SHOWN_CHARS));
+            }
+            Action::Printed(line) if matches(&own.begins, line.text()) => {
+                self.note_claim(node, now)
             }
             Action::TookTerm { role, term } if *role == self.role => {
                 let first = *self.terms.entry(term.clone()).or_insert((node, now));
@@ -211,15 +277,9 @@ impl<M: RunsPrograms> Check<M> for UniqueRole {
     }
 
     fn needs_overtime(&self, now: TrueTime) -> bool {
-        let is_excused =
-            |record: &NodeRecord| !record.is_paused() && record.is_held_up(Span::nanos(now.0));
-        let is_undecided = |overlap: &Overlap| {
-            let unmeasured = overlap.measured_until.map(|until| now.since(until));
-            unmeasured.is_some_and(|time| overlap.length + time <= self.allowed_overlap)
-        };
+        // The excuses of running nodes end, and the overlap then grows.
         self.has_rivals()
-            && (self.overlap.as_ref().is_some_and(is_undecided)
-                || self.holders.keys().any(|node| read_node(*node, is_excused)))
+            && (self.unexcused_rivals(now).is_none() || self.length_at(now) <= self.allowed_overlap)
     }
 
     fn held_back(&self) -> Option<&Failure> {

@@ -40,6 +40,8 @@ pub(crate) enum ScheduledEvent {
     Reseed,
     /// The run looks whether its real programs have become ready.
     AwaitPrograms,
+    /// The checks look at a cluster that may take no steps.
+    Tick,
 }
 
 /// Two `u16` packed into a `u32`. So every event has at most one field, and is passed in two registers.

@@ -243,7 +243,7 @@ impl NodeRecord {
         self.paused_since.is_some()
     }
 
-    pub(crate) fn is_held_up(&self, now: Span) -> bool {
-        self.is_paused() || now < self.held_up_until
+    pub(crate) const fn held_up_until(&self) -> Span {
+        self.held_up_until
     }
 }
