@@ -338,7 +338,7 @@ fn code_in_the_guides_is_code_of_the_examples_and_the_template() {
         .map(|name| read(&format!("examples/template/src/{name}.rs")))
         .concat();
     let examples =
-        ["election", "lease", "numbers", "payments", "raft", "store_lease", "two_phase_commit"];
+        ["election", "lease", "numbers", "payments", "raft/mod", "store_lease", "two_phase_commit"];
     let source = source + &examples.map(|name| read(&format!("examples/{name}.rs"))).concat();
     let programs = [
         "examples/engine.rs",

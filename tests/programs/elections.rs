@@ -47,8 +47,8 @@ fn a_leader_that_never_yields_fails_even_after_a_long_pause() {
         let folder = with_leaders(&late_resignation(seconds), json!({ "overlap": "2s" }));
         folder.run_with(2, pause_of_first_node("40s", "45s"), code)
     };
-    run("42", 0);
-    assert_has(&run("999", 1), "beside the time that a pause excuses");
+    run("10", 0);
+    assert_has(&run("10; sleep 999", 1), "beside the time that a pause excuses");
 }
 
 #[test]

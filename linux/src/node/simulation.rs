@@ -3,7 +3,7 @@
 use super::checks::commands::CommandCheck;
 use super::checks::lines::{ForbiddenLines, NEVER_PRINTS};
 use super::checks::operations::{Ledgers, lists_data};
-use super::checks::required_role::{RoleDuringFaults, has_holder};
+use super::checks::required_role::{RoleVacancies, has_holder};
 use super::checks::unique_role::UniqueRole;
 use super::description::commands::COMMANDS_KIND;
 use super::description::installation::{Config, Installation};
@@ -237,7 +237,7 @@ fn add_checks<M: RunsPrograms, F: Frontend<M>>(
                 has_holder(healed.view(), name, healed.nodes().map(|(node, _)| node).collect())
             });
             simulation = simulation.with_check_of_full_recovery(&id, move |property| {
-                Box::new(RoleDuringFaults::new(property, name, within))
+                Box::new(RoleVacancies::new(property, name, within))
             });
         }
     }
