@@ -152,3 +152,31 @@ fn a_paused_client_may_report_the_loss_of_its_lock_afterwards() {
         "hold the lock at the same time",
     );
 }
+
+#[test]
+fn a_healed_server_need_not_serve_while_it_is_cut_off_from_a_possible_leader() {
+    let script = r#"$| = 1;
+        while (<STDIN>) {
+            my ($src) = /"src":"(\w+)"/; my ($id) = /"msg_id":(\d+)/; my ($type) = /"type":"(\w+)"/;
+            push @set, $1 if /"element":(\d+)/;
+            my $body = $type eq "read" ? '"read_ok","value":[' . join(",", @set) . "]" : qq("${type}_ok");
+            $body = '"error","code":11' if /"server":"db-1"/;
+            print qq({"src":"","dest":"$src","body":{"type":$body,"in_reply_to":$id}}\n);
+        }"#;
+    let folder = Folder::with_client(&["perl", "-e", script]);
+    folder.edit("p.json", |file| {
+        file["servers"][0]["count"] = 3.into();
+        file["servers"][0]["needs"] = 2.into();
+        file["client"]["count"] = 1.into();
+    });
+    let run = |healed: Value, code| {
+        let cut = json!({ "at": "1s", "partition": { "from": "db-1", "to": "db-0" }, "dice": 0 });
+        let scenario = json!({
+            "seed": "0x1", "duration": "2s", "workload": { "name": "set" }, "settings": { "recovery": "5s" },
+            "faults": [cut], "calm": { "healed": healed },
+        });
+        folder.run_with(4, scenario, code)
+    };
+    assert_has(&run(json!([1, 2, 3]), 0), "no `read` that preferred db-1");
+    assert_has(&run(json!([0, 1, 2, 3]), 3), "the system may be at fault");
+}

@@ -80,6 +80,8 @@ pub(super) struct Coverage {
     calm: Option<Calm>,
     /// The servers that have exited after the faults. Another check decides if they may do so.
     exited_servers: NodeSet,
+    /// The healed servers that are cut off from an unhealed one, which may be the leader of the others.
+    stranded_servers: NodeSet,
     max_requests_per_result: u64,
     early_request_count: u64,
     /// True if a request other than a read has succeeded before the end of the faults.
@@ -105,6 +107,7 @@ impl Coverage {
             requests: OpenRequests::default(),
             calm: None,
             exited_servers: NodeSet::EMPTY,
+            stranded_servers: NodeSet::EMPTY,
             max_requests_per_result: MAX_REQUESTS_PER_RESULT,
             early_request_count: 0,
             has_early_update: false,
@@ -233,10 +236,23 @@ impl Coverage {
         self.result_count * self.max_requests_per_result >= self.request_count
     }
 
+    fn find_stranded_servers<M: Machine>(&mut self, calm: Calm, view: View<'_, M>) {
+        let servers = view.nodes().difference(self.callers.nodes());
+        let healed = servers.intersection(calm.healed);
+        for other in servers.difference(healed).iter() {
+            let is_linked =
+                |node: &NodeId| view.is_connected(*node, other) && view.is_connected(other, *node);
+            let linked: NodeSet = healed.iter().filter(is_linked).collect();
+            if view.is_up(ProcessId::main(other)) && !linked.is_empty() {
+                self.stranded_servers = self.stranded_servers.union(healed.difference(linked));
+            }
+        }
+    }
+
     /// Returns true if a server that need not serve explains that the group has no result.
     fn is_excused(&self, group: Group, calm: Calm) -> bool {
         if let Group::Server(node) = group {
-            return self.exited_servers.contains(node);
+            return self.exited_servers.union(self.stranded_servers).contains(node);
         }
         let has_absent_servers = calm.has_unhealed_servers || !self.exited_servers.is_empty();
         group.program().is_some() && has_absent_servers
@@ -292,7 +308,7 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Coverage {
         self.result_count >= FINAL_RESULTS && self.has_enough_results() && self.unserved.is_empty()
     }
 
-    fn finish(&mut self, _: View<'_, M>, judge: &mut Judge) {
+    fn finish(&mut self, view: View<'_, M>, judge: &mut Judge) {
         if self.early_request_count >= MIN_EARLY_REQUESTS && !self.has_early_update {
             judge.untested(
                 "no update succeeded before the faults ended, so they had nothing to destroy"
@@ -307,6 +323,7 @@ impl<M: Machine<Call = Request, Reply = Reply>> CheckRule<M> for Coverage {
             ));
         }
         if self.result_count > 0 {
+            self.find_stranded_servers(calm, view);
             self.judge_groups(calm, judge);
         }
     }
