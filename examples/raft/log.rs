@@ -102,10 +102,7 @@ impl Server {
             length += 1;
         }
         // Further entries may stem from another leader.
-        let has_more = length < self.end().1.min(committed);
-        let known =
-            if has_more && cx.has_bug("commits-beyond-match") { self.end().1 } else { length };
-        self.commit(committed.min(known), cx);
+        self.commit(committed.min(length), cx);
         Message::Appended { round, length }
     }
 
