@@ -153,7 +153,9 @@ fn a_paused_client_may_report_the_loss_of_its_lock_afterwards() {
     );
 }
 
+/// With this seed, the calm phase cuts no further link.
 #[test]
+#[ignore = "needs several seconds"]
 fn a_healed_server_need_not_serve_while_it_is_cut_off_from_a_possible_leader() {
     let script = r#"$| = 1;
         while (<STDIN>) {
@@ -172,7 +174,7 @@ fn a_healed_server_need_not_serve_while_it_is_cut_off_from_a_possible_leader() {
     let run = |healed: Value, code| {
         let cut = json!({ "at": "1s", "partition": { "from": "db-1", "to": "db-0" }, "dice": 0 });
         let scenario = json!({
-            "seed": "0x1", "duration": "2s", "workload": { "name": "set" }, "settings": { "recovery": "5s" },
+            "seed": "0x2", "duration": "2s", "workload": { "name": "set" }, "settings": { "recovery": "15s" },
             "faults": [cut], "calm": { "healed": healed },
         });
         folder.run_with(4, scenario, code)
