@@ -138,7 +138,9 @@ fn measure(system: &dyn AnySystem, subject: &Subject, is_aside: bool, sample_cou
     if bugs.is_empty() {
         return;
     }
-    let sound = subject.prepare(system, None).expect("the settings suit the system");
+    let Some(sound) = subject.prepare(system, None) else {
+        return println!("`{id}` is left out, because its trial shows no failover.");
+    };
     assert_eq!(search(&*sound, sample_count).count, 0, "`{id}` fails without a bug");
     let mut bug_count = 0;
     let mut found_count = 0;
