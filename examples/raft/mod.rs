@@ -56,7 +56,12 @@ const TIMING: Timing = Timing {
 #[test]
 fn the_log_is_linearizable() {
     simulation(3, TIMING)
-        .planted_bugs(["votes-twice", "votes-for-stale-logs", "always-truncates", "applies-twice"])
+        .planted_bugs([
+            "votes-twice",
+            "votes-for-stale-logs",
+            "always-truncates",
+            "leads-while-deaf",
+        ])
         .assert_holds(0..60);
 }
 
