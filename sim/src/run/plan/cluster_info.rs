@@ -221,12 +221,13 @@ impl<'s> ClusterInfo<'s> {
     /// Returns true if some real servers probably keep copies of the same data, and form quorums. The candidates of an election
     /// through another server do not talk to each other.
     pub(super) fn has_replicas(&self) -> bool {
-        let are_strangers = |nodes: NodeSet| {
+        let sends_only_to_others = |nodes: NodeSet| {
             let kind = self.named_kinds.iter().find(|kind| kind.nodes == nodes);
-            kind.is_some_and(|kind| self.survey.are_strangers(kind))
+            kind.is_some_and(|kind| self.survey.sends_only_to_others(kind))
         };
-        let is_replicated =
-            |nodes: &NodeSet| nodes.intersection(self.servers).len() >= 3 && !are_strangers(*nodes);
+        let is_replicated = |nodes: &NodeSet| {
+            nodes.intersection(self.servers).len() >= 3 && !sends_only_to_others(*nodes)
+        };
         self.node_kinds.iter().any(is_replicated)
     }
 

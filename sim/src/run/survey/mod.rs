@@ -89,7 +89,7 @@ impl Survey {
     }
 
     /// Returns true if the trial has seen these nodes send data, but never to each other.
-    pub(crate) fn are_strangers(&self, kind: &NodeKind) -> bool {
+    pub(crate) fn sends_only_to_others(&self, kind: &NodeKind) -> bool {
         let mut receivers = Vec::new();
         for moment in self.moments.iter().filter(|moment| moment.nodes == kind.nodes) {
             if let ProgramEvent::Data { receivers: name } = moment.event {
