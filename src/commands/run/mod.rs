@@ -290,7 +290,12 @@ impl RunSession<'_> {
             }
         };
         self.print_outdated(path, &format!("seed {:#x}", first.seed), &result);
-        found.map_or(run, |found| Ok(Some(found)))
+        match found {
+            Some(found) => Ok(Some(found)),
+            // A search that was cut short does not show that the failure is gone.
+            None if is_interrupted() => Ok(None),
+            None => run,
+        }
     }
 
     fn renew_histories(&mut self, scenarios: &mut [(PathBuf, LoadedScenario)]) {
