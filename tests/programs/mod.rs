@@ -58,7 +58,18 @@ impl Folder {
 
     #[track_caller]
     fn run(&self, arguments: &str, code: i32) -> Printed {
+        self.run_with_variables(arguments, &[], code)
+    }
+
+    #[track_caller]
+    fn run_with_variables(
+        &self,
+        arguments: &str,
+        variables: &[(&str, &str)],
+        code: i32,
+    ) -> Printed {
         let mut command = Command::new("timeout");
+        command.envs(variables.iter().copied());
         command.args(["300", env!("CARGO_BIN_EXE_interregnum")]).args(arguments.split(' '));
         let output = command.current_dir(&self.0).env_remove("INTERREGNUM_SEED").output().unwrap();
         let printed = Printed {

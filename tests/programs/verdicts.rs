@@ -68,6 +68,27 @@ fn no_assertion_or_report_is_lost() {
 }
 
 #[test]
+fn the_printed_log_has_all_lines_of_a_preparation() {
+    let folder =
+        one_server("", json!({ "prepare": ["sh", "-c", "echo the cause; seq 50; exit 4"] }));
+    assert!(!folder.run_with(1, calm(), 70).contains("the cause"));
+    let variables = [("INTERREGNUM_LOG", "1")];
+    let printed = folder.run_with_variables("run s.json --programs p.json", &variables, 70);
+    assert_has(&printed.stderr, "n0 preparation the cause");
+}
+
+#[test]
+fn a_program_outside_the_folder_of_the_file_is_refused_with_advice() {
+    let folder = one_server("", json!({}));
+    fs::create_dir(folder.0.path().join("inner")).unwrap();
+    folder.write("outer.sh", "#!/bin/sh");
+    let server = json!({ "name": "db", "command": ["{here}/../outer.sh"] });
+    folder.write("inner/p.json", json!({ "version": 1, "servers": [server] }));
+    let printed = folder.run("run --programs inner/p.json", 2);
+    assert_has(&printed.stderr, "a node sees only the files inside `{here}`");
+}
+
+#[test]
 fn all_patterns_see_lines_without_colours() {
     let script = r"printf '\033[1mleads\033[0m\n\033[1mfollows\033[0m\n'";
     let required = json!({ "unique": false, "required_within": "2s" });

@@ -45,6 +45,8 @@ impl Suspicion {
 /// The flags that arithmetic sets.
 const STATUS_FLAGS: u64 = 0x8d5;
 const TRAP_FLAG: u64 = 0x100;
+/// The bytes of `syscall`.
+const CALL_INSTRUCTION: [u8; 2] = [0x0f, 0x05];
 
 /// The instruction pointer, the flags, the general registers, and the memory that the next instruction may change.
 type Position = [u64; 19];
@@ -111,8 +113,8 @@ impl Tracee {
         let before = self.registers.rip;
         loop {
             let stop = self.proceed(Until::NextInstruction, 0)?;
-            // A call leaves its own address in `rcx` and the flags in `r11`. Those must not show that real time has caused a look.
-            if self.registers.rcx == self.registers.rip {
+            // A call leaves the flags in `r11`. Those must not show that real time has caused a look.
+            if self.has_made_call_at(before) {
                 self.registers.r11 &= !TRAP_FLAG;
                 self.has_changed = true;
             }
@@ -129,6 +131,12 @@ impl Tracee {
                 other => return Ok(Err(other)),
             }
         }
+    }
+
+    /// A call leaves the next address in `rcx`. So does a jump through that register, and `r11` then has the program's data.
+    fn has_made_call_at(&self, address: u64) -> bool {
+        self.registers.rcx == self.registers.rip
+            && self.memory().read(super::word(address)) == Ok(CALL_INSTRUCTION)
     }
 
     fn position(&self) -> Position {

@@ -54,6 +54,11 @@ fn a_loop_that_counts_in_memory_is_no_spin() {
 }
 
 #[test]
+fn the_search_for_a_spin_changes_no_register() {
+    assert_eq!(printed_by("jumps-through-register", 0), ["ffffffffffffffff"]);
+}
+
+#[test]
 fn the_seed_decides_all_chances() {
     let first = printed_by("chances", 1);
     assert_eq!(first, printed_by("chances", 1));

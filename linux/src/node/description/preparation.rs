@@ -8,9 +8,10 @@ use super::program::{Program, parse};
 use crate::kernel::files::{DiskChange, Files, Leftovers, PreparedFiles};
 use crate::kernel::{Ending, Kernel, Output};
 use crate::node::life::assertions::require_true;
+use crate::node::logs;
 use crate::node::logs::last_lines::LastLines;
 use crate::node::logs::lines::{Line, OpenLine};
-use crate::{Computers, Hosts};
+use crate::{Computers, Hosts, PrintedRun};
 use interregnum_core::{DiskImage, DiskOutcome, Life, LocalTime, Span, WallTime};
 use interregnum_sim::run::stored_text::Statement;
 use std::collections::BTreeMap;
@@ -45,15 +46,17 @@ impl Version {
             return Ok(Arc::default());
         }
         let mut prepared = self.prepared.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_printed = PrintedRun::is_in_this_thread();
         let prepare = || {
             // The state of a run belongs to its thread.
-            let result = thread::scope(|scope| scope.spawn(|| self.prepare(hosts)).join());
+            let work = || self.prepare(hosts, is_printed);
+            let result = thread::scope(|scope| scope.spawn(work).join());
             result.unwrap_or_else(|panic| panic::resume_unwind(panic)).map(Arc::new)
         };
         prepared.entry((hosts.own, hosts.all.len())).or_insert_with(prepare).clone()
     }
 
-    fn prepare(&self, hosts: &Hosts) -> Result<PreparedFiles, String> {
+    fn prepare(&self, hosts: &Hosts, is_printed: bool) -> Result<PreparedFiles, String> {
         let hosts = Hosts::new(hosts.own, hosts.all, hosts.kinds.clone());
         let node = hosts.own;
         let seed = node.0.into();
@@ -69,7 +72,13 @@ impl Version {
         let mut kernel = Kernel::start(launch, net, files, LocalTime(0), START_TIME)?;
         kernel.start_program()?;
         let mut last_lines = LastLines::default();
-        match run_alone(&mut kernel, &mut last_lines) {
+        let mut log = |line: Line| {
+            if is_printed {
+                logs::print(node, "preparation", line.at, line.text());
+            }
+            last_lines.add(line);
+        };
+        match run_alone(&mut kernel, &mut log) {
             Ok(()) => {
                 let inputs = kernel.inputs();
                 // A campaign may save its first failure hours later, when these files have changed.
@@ -87,7 +96,7 @@ impl Version {
 }
 
 /// Runs a kernel until its program ends. Its syncs succeed at once. An error continues the name of the program.
-fn run_alone(kernel: &mut Kernel, last_lines: &mut LastLines) -> Result<(), String> {
+fn run_alone(kernel: &mut Kernel, log: &mut impl FnMut(Line)) -> Result<(), String> {
     let node = kernel.net.hosts.own;
     let mut open_line = OpenLine::default();
     let mut open_assertions = BTreeMap::<_, OpenLine>::new();
@@ -101,7 +110,7 @@ fn run_alone(kernel: &mut Kernel, last_lines: &mut LastLines) -> Result<(), Stri
                 }
                 Output::Printed(_, bytes) => {
                     for line in open_line.append(&bytes) {
-                        last_lines.add(Line::new(node, Life(1), now, &line));
+                        log(Line::new(node, Life(1), now, &line));
                     }
                 }
                 Output::Asserted { thread, bytes } => {
@@ -112,7 +121,7 @@ fn run_alone(kernel: &mut Kernel, last_lines: &mut LastLines) -> Result<(), Stri
                 Output::Ended(Ending::Exited(0)) => return Ok(()),
                 Output::Ended(ending) => {
                     if let Some(line) = open_line.close() {
-                        last_lines.add(Line::new(node, Life(1), now, &line));
+                        log(Line::new(node, Life(1), now, &line));
                     }
                     return Err(ending.to_string());
                 }

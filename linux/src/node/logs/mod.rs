@@ -16,7 +16,7 @@ use evidence::{Evidence, LOG};
 use interregnum_core::{NodeId, Span};
 use interregnum_sim::run::stored_text::Statement;
 use last_lines::LastLines;
-use lines::{Line, escaped};
+use lines::{Line, escaped, timestamp};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -116,7 +116,12 @@ pub(crate) fn add_to_list(list: &str, node: NodeId, at: Span, text: &str) {
             evidence.append(host, list, at, text);
         }
         if PrintedRun::is_in_this_thread() {
-            eprintln!("{:>9} {node} {host} {}", at.to_string(), escaped(text, usize::MAX));
+            print(node, host, at, text);
         }
     });
+}
+
+/// Prints a line for `INTERREGNUM_LOG`.
+pub(crate) fn print(node: NodeId, host: &str, at: Span, text: &str) {
+    eprintln!("{} {node} {host} {}", timestamp(at), escaped(text, usize::MAX));
 }

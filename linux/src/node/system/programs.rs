@@ -158,6 +158,11 @@ impl ProgramReader<'_> {
                     &format!("{path}.command[0]"),
                     format!("`{}` does not exist", real.display()),
                 );
+            } else if rest.starts_with("..") && !Path::new("/").join(rest).exists() {
+                self.report(
+                    &format!("{path}.command[0]"),
+                    "a node sees only the files inside `{here}`; leave out `{here}/`, or use `mounts`",
+                );
             }
             self.add_hash(&real);
         } else if program.container.root.is_some() {

@@ -15,6 +15,7 @@ pub(super) const PROBES: &[crate::Probe] = &[
     ("race", race),
     ("spins", spins),
     ("counts-in-memory", counts_in_memory),
+    ("jumps-through-register", jumps_through_register),
 ];
 
 fn futexes() {
@@ -146,4 +147,21 @@ fn counts_in_memory() {
         std::arch::asm!("2: inc dword ptr [{0}]", "cmp dword ptr [{0}], 60000000", "jne 2b", in(reg) &raw mut *count)
     };
     println!("{count}");
+}
+
+/// After each jump, `rcx` has the address of the next instruction, as it has after a system call.
+fn jumps_through_register() {
+    let mut data = u64::MAX;
+    unsafe {
+        std::arch::asm!(
+            "lea rcx, [rip + 3f]",
+            "2: jmp rcx",
+            "3: dec {turns}",
+            "jnz 2b",
+            turns = inout(reg) 200_000_000_u64 => _,
+            inout("r11") data,
+            out("rcx") _,
+        )
+    };
+    println!("{data:x}");
 }
