@@ -20,8 +20,9 @@ use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::cluster::{DelaySelector, Scheduler as _};
 use crate::run::timeline::ScheduledEvent;
 use crate::scenario::{AnyKind, CalmPhase, Ratio};
-use crate::system::{SufficientSets, System};
+use crate::system::{NodeKind, SufficientSets, System};
 use interregnum_core::{NodeId, NodeSet, Span};
+use std::collections::BTreeSet;
 
 /// The longest time for which the calm phase waits for programs that shut down. They get `SIGKILL` after 10 s, but their clocks
 /// may be slow.
@@ -267,26 +268,34 @@ impl RunView<'_> {
         // `add_calm_fault` adds the new cuts to the plan, as its last fault.
         let calm_fault_index = self.next_fault_index();
         let mut spared = NodeSet::EMPTY;
-        for kind in self.system.node_kinds() {
+        let kinds = self.system.node_kinds();
+        for kind in &kinds {
             if kind.spared_from.contains(&AnyKind::Partition) {
                 spared = spared.union(kind.nodes);
             }
         }
-        let mut still_cut = Vec::new();
-        let mut newly_cut = Vec::new();
+        let mut cut = BTreeSet::new();
         for from in all_nodes.iter() {
-            let mut newly_unreachable = NodeSet::EMPTY;
             for to in all_nodes.iter().filter(|to| *to != from) {
                 let is_healed = healed.contains(from)
                     && healed.contains(to)
                     && hub.is_none_or(|hub| from == hub || to == hub);
                 let is_spared = spared.contains(from) || spared.contains(to);
                 let is_chosen = rng.chance(ratio) && had_faults && !is_spared;
+                if !is_healed && (is_chosen || self.network.cutting_fault(from, to).is_some()) {
+                    cut.insert((from, to));
+                }
+            }
+        }
+        connect_clients_to_possible_leaders(&mut cut, &kinds, healed);
+        let mut still_cut = Vec::new();
+        let mut newly_cut = Vec::new();
+        for from in all_nodes.iter() {
+            let mut newly_unreachable = NodeSet::EMPTY;
+            for to in all_nodes.iter().filter(|to| cut.contains(&(from, *to))) {
                 match self.network.cutting_fault(from, to) {
-                    _ if is_healed => {}
                     Some(fault) => still_cut.push((fault, set_of(from), set_of(to))),
-                    None if is_chosen => drop(newly_unreachable.insert(to)),
-                    None => {}
+                    None => drop(newly_unreachable.insert(to)),
                 }
             }
             if !newly_unreachable.is_empty() {
@@ -301,6 +310,29 @@ impl RunView<'_> {
 
     fn next_fault_index(&self) -> u32 {
         u32::try_from(self.plan.faults.len()).unwrap_or(u32::MAX)
+    }
+}
+
+/// A server that is not healed can lead while it exchanges messages with a healed peer. Most servers then only redirect their
+/// clients to that leader, so a client program that cannot reach it would blame a correct cluster.
+fn connect_clients_to_possible_leaders(
+    cut: &mut BTreeSet<(NodeId, NodeId)>,
+    kinds: &[NodeKind],
+    healed: NodeSet,
+) {
+    let clients = kinds.iter().filter(|kind| kind.is_client).flat_map(|kind| kind.nodes.iter());
+    let clients = healed.intersection(clients.collect());
+    for kind in kinds.iter().filter(|kind| !kind.is_client) {
+        for server in kind.nodes.difference(healed).iter() {
+            let is_linked = |peer| !cut.contains(&(server, peer)) && !cut.contains(&(peer, server));
+            if !kind.nodes.intersection(healed).iter().any(is_linked) {
+                continue;
+            }
+            for client in clients.iter() {
+                cut.remove(&(client, server));
+                cut.remove(&(server, client));
+            }
+        }
     }
 }
 
@@ -426,6 +458,24 @@ mod tests {
 
     fn set(nodes: &[u8]) -> NodeSet {
         nodes.iter().copied().map(NodeId).collect()
+    }
+
+    #[test]
+    fn clients_reach_a_server_that_is_not_healed_only_if_it_can_lead() {
+        let mut clients = NodeKind::new("client", set(&[3]));
+        clients.is_client = true;
+        let kinds = [NodeKind::new("db", set(&[0, 1, 2])), clients];
+        let links = |pairs: &[(u8, u8)]| {
+            BTreeSet::from_iter(pairs.iter().map(|(from, to)| (NodeId(*from), NodeId(*to))))
+        };
+        let remaining = |pairs: &[(u8, u8)]| {
+            let mut cut = links(pairs);
+            connect_clients_to_possible_leaders(&mut cut, &kinds, set(&[0, 1, 3]));
+            cut
+        };
+        assert_eq!(remaining(&[(0, 2), (2, 3), (3, 2)]), links(&[(0, 2)]));
+        let without_peers = [(0, 2), (2, 1), (2, 3), (3, 2)];
+        assert_eq!(remaining(&without_peers), links(&without_peers));
     }
 
     #[test]
