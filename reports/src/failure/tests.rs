@@ -87,6 +87,17 @@ fn a_node_that_is_switched_off_does_not_lose_power() {
 }
 
 #[test]
+fn the_rate_of_a_clock_is_measured_within_one_life() {
+    let mut trace = trace(
+        "n0 crashed Power\nn0 written vol0#1 Data\nn0 booted life 2\nn0 fired Beat\nn0 fired Beat",
+    );
+    for (event, micros) in trace.events.iter_mut().zip([7, 7, 90_000, 91_000, 92_500]) {
+        event.clock = Some(interregnum_core::LocalTime(micros * 1000));
+    }
+    assert_eq!(moments::clock_error_ppm(&trace, 0, 0), Some(500_000));
+}
+
+#[test]
 fn causes_are_followed_and_nothing_is_added() {
     let trace = trace(&format!(
         "n0 fired Retry

@@ -87,6 +87,22 @@ fn is_load(traced: &TracedFault) -> bool {
     matches!(kind, Some(CommandKind::ParallelDriver | CommandKind::Anytime))
 }
 
+/// Returns the mean error of the rate of a node's clock in its last life, from this time on.
+pub(super) fn clock_error_ppm(trace: &FailureTrace, node: u8, since_ns: u64) -> Option<i64> {
+    let own = trace.events.iter().rev().filter(|line| line.node() == Some(node));
+    // The last writes of a life can follow its crash, and still have the clock of that life.
+    let own = own.take_while(|line| {
+        !matches!(line.kind, EventKind::Crashed | EventKind::Booted) && line.at_ns >= since_ns
+    });
+    let mut readings = own.filter_map(|line| Some((line.at_ns, line.clock?.0)));
+    let (last_ns, last_reading) = readings.next()?;
+    let (first_ns, first_reading) = readings.last()?;
+    let real_ns = i128::from(last_ns - first_ns);
+    let local_ns = i128::from(last_reading) - i128::from(first_reading);
+    let ppm = ((local_ns - real_ns) * 1_000_000).checked_div(real_ns)?;
+    i64::try_from(ppm / 100 * 100).ok()
+}
+
 impl<'s> FailureStory<'s, '_> {
     /// Offers a further moment, with its place among those of the same time.
     fn add(&mut self, rank: usize, (at_ns, place): (u64, usize), what: String) -> &mut Offer<'s> {
@@ -209,15 +225,7 @@ impl<'s> FailureStory<'s, '_> {
         let since_ns = self.times.iter().min()?;
         let mut rates = Vec::new();
         for node in self.violation.nodes.iter().take(MAX_RELATED) {
-            let own = self.trace.events.iter().rev().filter(|line| line.node() == Some(*node));
-            let own =
-                own.take_while(|line| line.kind != EventKind::Crashed && line.at_ns >= *since_ns);
-            let mut readings = own.filter_map(|line| Some((line.at_ns, line.clock?.0)));
-            let Some((last, first)) = readings.next().zip(readings.last()) else { continue };
-            let (real_ns, local_ns) =
-                (i128::from(last.0 - first.0), i128::from(last.1) - i128::from(first.1));
-            let ppm = ((local_ns - real_ns) * 1_000_000).checked_div(real_ns);
-            let ppm = ppm.and_then(|ppm| i64::try_from(ppm / 100 * 100).ok());
+            let ppm = clock_error_ppm(self.trace, *node, *since_ns);
             if let Some(ppm) = ppm.filter(|ppm| ppm.abs() >= MIN_CLOCK_ERROR) {
                 rates.push(format!(
                     "the clock of {} runs {}",
