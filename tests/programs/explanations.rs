@@ -294,3 +294,18 @@ fn the_hang_of_a_lock_begins_with_its_last_holder() {
     assert_has(&printed, "client-0 crashes");
     assert_has(&printed, "lock: the term of client-0 ends");
 }
+
+#[test]
+fn the_stories_of_a_pass_and_of_a_failure_tell_the_chosen_lines() {
+    let script = "echo idle; echo x >>starts; echo n0 begins for time $(wc -l <starts)";
+    let fields = json!({ "story_lines": ["begins for"], "never_prints": ["^panic"] });
+    let crash = json!({ "at": "1s", "for": "100ms", "crash": { "target": "db-0" } });
+    let scenario = json!({ "duration": "9s", "faults": [crash] });
+    let panic = "[ $(wc -l <starts) = 1 ] || (sleep 5; echo panic) &";
+    for (rest, code) in [("", 0), (panic, 1)] {
+        let db = with(server("db", &format!("{script}\n{rest}")), fields.clone());
+        let printed = Folder::with_commands(json!([db]), &[]).run_with(1, scenario.clone(), code);
+        assert_eq!(printed.matches("db-0 | n0 begins for time 2").count(), 1, "{printed}");
+        assert!(code == 1 || !printed.contains("idle"), "{printed}");
+    }
+}

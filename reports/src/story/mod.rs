@@ -7,12 +7,13 @@
 //! | `whole_run`, `processes`, `roles` | offer the moments of a run, from its chronicle and its outcome |
 //! | `selection` | chooses the offers that fit, with their causes |
 //! | `words`, `node_names` | the words for faults, processes and roles, and the names of nodes |
-//! | `values`, `debug_tree` | the words for the values of a system |
+//! | `values`, `debug_tree`, `printed_lines` | the words for the values of a system, and for the lines of a program |
 //! | `scene` | the state of the cluster at one time |
 
 pub(crate) mod debug_tree;
 pub(crate) mod fault_kinds;
 pub(crate) mod node_names;
+pub(crate) mod printed_lines;
 mod processes;
 mod roles;
 pub(crate) mod scene;

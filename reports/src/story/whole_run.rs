@@ -2,6 +2,7 @@
 
 use super::fault_kinds::{SEARCHED_FAULTS, is_harsh, is_instant, only_stops, stops_processes};
 use super::node_names::{fold_runs_of_nodes, node_in};
+use super::printed_lines::{MAX_LINE_CHARS, quote};
 use super::processes::{ChangeKind, ProcessChange};
 use super::selection::{MAX_LISTED_FAULTS, Offer};
 use super::values::{names_in, readable, tokens};
@@ -87,6 +88,7 @@ pub(super) fn offers<'c>(
     let causes = Causes(&offers);
     let mut consequences = told_offers(words, chronicle, &causes);
     consequences.extend(roles::offers(words, lanes, &causes, &consequences));
+    consequences.extend(line_offers(words, chronicle, &causes));
     consequences.extend(outage_offers(words, &causes));
     consequences.retain(|offer| offer.moment.at_ns <= end_ns);
     offers.extend(consequences);
@@ -204,6 +206,23 @@ fn told_offers<'c>(
     }
     for (at_ns, text) in chronicle.details.iter().filter(|_| words.outcome.violation.is_some()) {
         add(*at_ns, MomentKind::System, String::new(), &readable(text));
+    }
+    offers
+}
+
+fn line_offers<'c>(
+    words: Words<'_>,
+    chronicle: &Chronicle,
+    causes: &Causes<'_, '_>,
+) -> Vec<Offer<'c>> {
+    let mut offers = Vec::new();
+    for (at_ns, node, text) in &chronicle.lines {
+        let what = quote(&words.names.nodes.of_node(*node), text, MAX_LINE_CHARS);
+        let mut offer = Offer::new(*at_ns, MomentKind::System, what);
+        offer.nodes = NodeSet::from_iter([*node]);
+        offer.pattern = text.replace(char::is_numeric, "");
+        offer.moment.cause = causes.at(*at_ns, offer.nodes).map(|(index, _)| index);
+        offers.push(offer);
     }
     offers
 }

@@ -41,6 +41,12 @@ pub trait RealPrograms<M: Machine>: Debug + Send + Sync {
         |_| None
     }
 
+    /// Returns the function that gives the text of a printed line, if the story of a run should tell that line.
+    #[doc(hidden)]
+    fn story_lines(&self) -> fn(&M::Fact) -> Option<String> {
+        |_| None
+    }
+
     /// Returns the last writes of a node that loses power, if its disk may lack some of them, such as changes of a mapped file.
     fn take_cached_writes(&self, node: NodeId) -> Vec<(DiskPlace, M::Record)>;
 

@@ -15,7 +15,7 @@ use std::sync::{Mutex, PoisonError};
 const MAX_ENTRIES: usize = 50_000;
 /// The number of first facts that are kept. A machine may report one in each step.
 const MAX_CLAIMS: usize = 200;
-/// The number of last details that are kept. They must not push the faults of a long run out.
+/// The number of last details, and of last lines, that are kept. They must not push the faults of a long run out.
 const MAX_DETAILS: usize = 2_000;
 
 /// What has happened in a run.
@@ -30,6 +30,8 @@ pub struct Chronicle {
     pub lacks_beginning: bool,
     /// The last moments that only explanations show.
     pub details: VecDeque<(u64, String)>,
+    /// The last lines of real programs that the test has chosen for the story.
+    pub lines: VecDeque<(u64, NodeId, String)>,
     /// The faults that have begun.
     pub faults: Vec<TracedFault>,
     /// The leaders that checks have highlighted.
@@ -114,6 +116,13 @@ impl Chronicle {
             self.claim_count += 1;
             self.add(now, Entry::Claim(by, format!("{fact:?}")));
         }
+    }
+
+    pub(super) fn add_line(&mut self, now: TrueTime, node: NodeId, text: String) {
+        if self.lines.len() == MAX_DETAILS {
+            self.lines.pop_front();
+        }
+        self.lines.push_back((now.0, node, text));
     }
 
     /// Adds the moments of a storyteller. Returns true if one of them is important.

@@ -308,6 +308,7 @@ impl<'r, S: System> Run<'r, S> {
         }
         observers.report.excused = plan.excused_properties(&configured);
         observers.ends_claims = S::ends_claims;
+        observers.story_line = programs_of(system).story_lines();
         observers.parts = system.parts();
         if monitor.chronicle_slot().is_some() {
             observers.keep_chronicle(

@@ -58,6 +58,8 @@ pub(crate) struct Observers<'r, M: Machine> {
     running_check: Option<usize>,
     /// Returns a reason if this event ends all claims of the system.
     pub(crate) ends_claims: fn(&Event<'_, M>) -> Option<EndOfClaims>,
+    /// Returns the text of a printed line that belongs in the story.
+    pub(crate) story_line: fn(&M::Fact) -> Option<String>,
     /// The time and the reason of the end of all claims. From then on, nothing is judged.
     pub(crate) claims_ended: Option<(TrueTime, EndOfClaims)>,
     /// For each property that failed but need not hold in this run, the time of its first failure.
@@ -140,6 +142,7 @@ impl<'r, M: Machine> Observers<'r, M> {
             failure_event: None,
             running_check: None,
             ends_claims: |_| None,
+            story_line: |_| None,
             claims_ended: None,
             waived_failures: LiteMap::new_vec(),
             event_counts: [0; EventKind::ALL.len()],
@@ -422,10 +425,12 @@ impl<'r, M: Machine> Observers<'r, M> {
             if chronicle.add_moments(now, moments) || changes_process || changes_faults {
                 chronicle.describe_nodes(now, &**storyteller);
             }
-        } else if let Event::Fact { process, fact } = event
-            && !cluster.program_nodes.contains(process.node)
-        {
-            chronicle.add_claim(now, *process, fact);
+        } else if let Event::Fact { process, fact } = event {
+            if !cluster.program_nodes.contains(process.node) {
+                chronicle.add_claim(now, *process, fact);
+            } else if let Some(text) = (self.story_line)(fact) {
+                chronicle.add_line(now, process.node, text);
+            }
         }
     }
 

@@ -12,6 +12,13 @@ impl Program {
         self
     }
 
+    /// Lets the story of a run tell the lines in which this regular expression is found.
+    #[track_caller]
+    pub fn story_lines(mut self, pattern: &str) -> Self {
+        self.story_lines.push(compile(pattern));
+        self
+    }
+
     /// Requires that no two nodes ever take a [role](Self::role) with the same text in the first group of `begins`, such as
     /// a term. Without a group, requires that no two nodes have the role at once. A node that a pause or a rest has held up
     /// does not count until it has run for as long again, because it cannot print earlier.

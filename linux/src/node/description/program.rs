@@ -76,6 +76,7 @@ pub struct Program {
     pub(crate) replacements: Vec<(Occasion, Program)>,
     pub(crate) host_names: Vec<Template>,
     pub(crate) forbidden_lines: Vec<Regex>,
+    pub(crate) story_lines: Vec<Regex>,
     pub(crate) commands: Commands,
     /// The words of a command line. Empty if there is no preparation.
     pub(crate) preparation: Vec<Template>,
@@ -194,6 +195,7 @@ impl Program {
             replacements: Vec::new(),
             host_names: Vec::new(),
             forbidden_lines: Vec::new(),
+            story_lines: Vec::new(),
             commands: Commands::default(),
             preparation: Vec::new(),
             awaited: Vec::new(),

@@ -2,10 +2,10 @@
 
 use super::facts::{Action, FileRecord, line_in, unwrap_disk};
 use super::mixed::RunsPrograms;
-use super::run::{Run, with_run};
+use super::run::{Run, read_node, with_run};
 use crate::kernel::files::{Files, Layout, Leftovers};
 use crate::node::checks::supervisor::Supervisor;
-use crate::node::logs::lines::without_colours;
+use crate::node::logs::lines::{MAX_SHOWN_CHARS, escaped, matches, without_colours};
 use crate::node::logs::{self, host_of, log, with_evidence};
 use crate::tracer::Usage;
 use crate::{Computers, Message, PrintedRun};
@@ -147,6 +147,15 @@ impl<M: RunsPrograms> RealPrograms<M> for Support {
             Action::BeganCommand { name } => Some(SeamTrigger::command_begins(name)),
             Action::EndedCommand { name, .. } => Some(SeamTrigger::command_ends(name)),
             _ => None,
+        }
+    }
+
+    fn story_lines(&self) -> fn(&M::Fact) -> Option<String> {
+        |fact| {
+            let line = line_in::<M>(fact)?;
+            let version = read_node(line.node, |record| record.version().clone());
+            let is_chosen = version.program.story_lines.iter().any(|it| matches(it, line.text()));
+            is_chosen.then(|| escaped(&without_colours(line.text()), MAX_SHOWN_CHARS))
         }
     }
 

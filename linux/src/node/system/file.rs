@@ -156,6 +156,9 @@ with_program_fields! {
         /// Regular expressions. A line with one of them fails the run.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub(super) never_prints: Vec<String>,
+        /// Regular expressions. The story of a run tells the lines with one of them.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub(super) story_lines: Vec<String>,
         /// Further host names of each node, such as `etcd{index}`.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub(super) host_names: Vec<String>,

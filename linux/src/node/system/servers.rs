@@ -85,6 +85,11 @@ impl ProgramReader<'_> {
                 .forbidden_lines
                 .extend(self.regex(&format!("{path}.never_prints[{index}]"), pattern));
         }
+        for (index, pattern) in server.story_lines.iter().enumerate() {
+            program
+                .story_lines
+                .extend(self.regex(&format!("{path}.story_lines[{index}]"), pattern));
+        }
         for (index, name) in server.host_names.iter().enumerate() {
             program.host_names.push(self.template(
                 &format!("{path}.host_names[{index}]"),

@@ -3,15 +3,16 @@
 //! The evidence, the last lines of the failed program and the lines with the failure's key are always told. They show which nodes
 //! are involved. The faults, roles and further lines of those nodes follow.
 
-use super::lines::{Interest, Lines, most_telling, quote, with_key, without_time};
+use super::lines::{Interest, Lines, most_telling, with_key};
 use super::{FURTHER, FailureStory, NEAR_NS, RELATED, ROW_CHARS};
 use crate::failure::waits::Wait;
 use crate::formatting::{abridged, format_count, format_length, printable_text};
 use crate::story::fault_kinds::stops_processes;
+use crate::story::printed_lines::{quote, without_time};
 use crate::story::scene::is_held_at;
 use crate::story::selection::{Offer, REQUIRED};
 use crate::story::words::calm_began_ns;
-use crate::story::{Moment, Story};
+use crate::story::{Moment, MomentKind, Story};
 use interregnum_core::{Activity, NodeId, NodeSet};
 use interregnum_sim::internal::{HungCall, Severity};
 use interregnum_sim::run::outcome::Observed;
@@ -21,6 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The rows that a story should have at most.
 const MAX_ROWS: usize = 26;
 const MAX_KEY_LINES: usize = 8;
+const MAX_STORY_LINES: usize = 3;
 const MAX_FURTHER_LINES: usize = 6;
 const MAX_LINES_OF_NODE: usize = 3;
 const MAX_WAITS: usize = 3;
@@ -64,6 +66,7 @@ impl FailureStory<'_, '_> {
     /// `waits` has the sentences about a hang, the most likely cause first.
     pub(in crate::failure) fn tell_servers(mut self, sentence: &str, waits: &[Wait]) -> Story {
         let lines = &mut Lines::of(&self.trace.outputs);
+        self.rank_story_lines(lines);
         self.offer_last_lines(lines);
         self.offer_evidence(sentence, lines);
         self.offer_key_lines(sentence, lines);
@@ -99,6 +102,27 @@ impl FailureStory<'_, '_> {
         }
         notes.extend(self.ways_to_go_on(&faults));
         self.finish(MAX_ROWS, notes)
+    }
+
+    /// Ranks the last of the lines that the test has chosen for the story. The whole run has already offered them.
+    fn rank_story_lines(&mut self, lines: &mut Lines<'_>) {
+        let mut count = 0;
+        for offer in (0..self.offers.len()).rev() {
+            let moment = &self.offers[offer].moment;
+            if moment.kind != MomentKind::System {
+                continue;
+            }
+            let first = lines.all.partition_point(|line| line.at_ns < moment.at_ns);
+            let mut same_time = lines.all[first..].iter().take_while(|it| it.at_ns == moment.at_ns);
+            let place = same_time.position(|it| it.describe(&self.host(it.node)) == moment.what);
+            let Some(place) = place else { continue };
+            lines.offers.insert(first + place, offer);
+            self.offers[offer].place = first + place + 2;
+            if count < MAX_STORY_LINES {
+                self.offers[offer].raise_to(RELATED);
+                count += 1;
+            }
+        }
     }
 
     /// Returns the moment of the line, which may have been offered before.
