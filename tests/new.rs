@@ -115,6 +115,20 @@ fn an_example_is_copied_into_a_new_or_an_empty_folder() {
 }
 
 #[test]
+fn the_training_job_is_copied_with_the_commands_of_its_readme() {
+    let folder = Folder::new();
+    let (exit, _, error) = folder.run("new job --template torchrun");
+    assert_eq!(exit, Some(0), "{error}");
+    let mut written = read_files(&folder.join("job"));
+    assert!(written.remove(ACTION).is_some());
+    let example = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/programs/torchrun");
+    assert_eq!(written, read_files(&example));
+    let commands = Vec::from_iter(error.lines().filter_map(|line| line.strip_prefix("  ")));
+    assert_eq!(commands[0], "cd job");
+    assert!(written["README.md"].contains(&commands[1..3].join("\n")), "{error}");
+}
+
+#[test]
 fn the_template_of_scenarios_passes_and_installs_this_revision() {
     let folder = Folder::new();
     fs::create_dir(folder.join(".git")).unwrap();

@@ -45,4 +45,6 @@ pub(crate) enum Template {
     Mariadb,
     /// Three candidates in Python that elect a leader over Redis, and a store that checks fencing tokens. It needs no Rust.
     Election,
+    /// A training job of PyTorch on two nodes, whose result must not change under faults. It needs no Rust and no GPU.
+    Torchrun,
 }

@@ -170,6 +170,19 @@ const ELECTION: Example = Example {
     workload: None,
 };
 
+/// PyTorch does not come from Debian, so this example has a workflow of its own.
+const TORCHRUN_FILES: &[TemplateFile] = files_in!("examples/programs/torchrun/":
+    "README.md",
+    ".gitignore",
+    "programs.json",
+    "crash.json",
+    "random-faults.json",
+    "train.py",
+    "report.py",
+    "checker.py",
+    ".github/workflows/fuzz.yml",
+);
+
 /// Advice for crates that depend on a folder of this computer.
 const LOCAL_SOURCE_NOTE: &str = "it needs the source of Interregnum on this computer; for a crate that builds anywhere, \
      add --source and the URL of a git repository\n";
@@ -197,6 +210,7 @@ pub(crate) fn create_project(program: &Program, args: &NewArgs, io: &mut Io) -> 
         Template::Mariadb => copy_example(&MARIADB, args, io),
         Template::Election => copy_example(&ELECTION, args, io),
         Template::Nats => copy_example(&NATS, args, io),
+        Template::Torchrun => copy_torchrun(args, io),
     }
 }
 
@@ -224,6 +238,20 @@ fn copy_example(example: &Example, args: &NewArgs, io: &mut Io) -> CliResult {
     io.print_note(&format!(
         "wrote the example to {name}; to try it on Debian 12:\n  sudo apt-get install {packages}\n  \
          interregnum run --programs {programs}{workload} --seeds 0..10 --out report\n\
+         .github/workflows/fuzz.yml runs it every night in CI, and README.md explains the example\n"
+    ));
+    print_installed_source(&source, io);
+    Ok(Exit::Passed)
+}
+
+fn copy_torchrun(args: &NewArgs, io: &mut Io) -> CliResult {
+    let source = write_with_action(TORCHRUN_FILES, args)?;
+    let name = io.stderr_style().printable(&args.path.display().to_string());
+    let folder = shell_quoted(&args.path);
+    io.print_note(&format!(
+        "wrote the example to {name}; to try it:\n  cd {folder}\n  \
+         micromamba create --yes --prefix ./env --channel conda-forge python=3.12 numpy 'pytorch=2.13=cpu_generic*'\n  \
+         interregnum run crash.json --programs programs.json --reduction 0%\n\
          .github/workflows/fuzz.yml runs it every night in CI, and README.md explains the example\n"
     ));
     print_installed_source(&source, io);
