@@ -41,6 +41,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
 use std::rc::Rc;
+use std::sync::Arc;
 pub(crate) use tasks::JobId;
 use tasks::{Futexes, Pid, Process, Thread, Tid};
 use time::Time;
@@ -174,6 +175,8 @@ pub(crate) enum Departure {
     OtherUser,
     /// The file at this path of the root folder has further names, which do not show its change.
     BrokenHardLink(String),
+    /// The program syncs this file, and can change it through a mapping. The disk misses the states between two comparisons.
+    SyncedMapping(Arc<str>),
 }
 
 /// The kernel of one life of a node. Dropping it kills all its processes.

@@ -114,6 +114,10 @@ impl Files {
             .map_err(failed)
     }
 
+    pub(super) fn has_writable_mapping(&self, file: FileId) -> bool {
+        self.mirrors.get(&file).is_some_and(|mirror| mirror.may_differ)
+    }
+
     /// Writes the sectors to the store that shared mappings have changed within a range.
     pub(super) fn absorb(&mut self, file: FileId, range: Range<u64>) -> Outcome<()> {
         let Some(mirror) = self.mirrors.get(&file) else { return Ok(()) };

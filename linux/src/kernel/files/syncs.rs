@@ -6,7 +6,7 @@ use super::transfers::device_of;
 use super::tree::Node;
 use crate::kernel::call::{Call, Channel, OnSignal, Outcome, Stop};
 use crate::kernel::io::ObjectId;
-use crate::kernel::{Kernel, Output};
+use crate::kernel::{Departure, Kernel, Output};
 use interregnum_core::{DiskError, DiskOutcome, Span};
 use interregnum_files::{FileId, MAX_FILE_BYTES, Record, SyncId, Ticket};
 use libc::*;
@@ -92,6 +92,9 @@ impl Kernel {
         let mut pending = BTreeSet::new();
         let mut files = Vec::new();
         for (file, range) in parts {
+            if self.files.has_writable_mapping(file) {
+                self.departures.push(Departure::SyncedMapping(self.files.store.subject(file)));
+            }
             pending.extend(self.change_files(|files| match kind {
                 SyncKind::Whole => files.store.sync_range(file, range),
                 SyncKind::DataOnly => files.store.sync_data(file, range),

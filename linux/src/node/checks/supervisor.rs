@@ -122,6 +122,9 @@ fn note_departures(report: &mut Report) {
             Departure::BrokenHardLink(path) => format!(
                 "`{kind}` may have changed `{path}`, which has other hard links; as in a container, those keep the old file"
             ),
+            Departure::SyncedMapping(path) => format!(
+                "`{kind}` writes `{path}` through a memory mapping; a real power failure could also leave a sector in a state that it had only between two syncs"
+            ),
         });
     }
 }

@@ -181,3 +181,16 @@ fn a_crash_tears_no_page_of_a_truncated_file() {
     fault.when.as_mut().unwrap().side = SeamSide::After;
     assert_eq!(printed(&program, &[fault]), "f=bbbb");
 }
+
+#[test]
+fn the_result_names_a_synced_file_that_is_written_through_a_mapping() {
+    let is_named = |steps: &str| {
+        let test = Process::nodes(1, script(&format!("open f; write aa; {steps}")));
+        let caveats = prepared(test.random_faults([]).lasting(Span::secs(1))).run(0).caveats;
+        caveats.iter().any(|caveat| caveat.what.contains("f` through a memory mapping"))
+    };
+    assert!(is_named("store 0 b; fsync"));
+    assert!(is_named("store 0 b; msync MS_SYNC"));
+    assert!(!is_named("store 0 b"));
+    assert!(!is_named("fsync"));
+}
