@@ -118,6 +118,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
 
     /// Like [`Self::with_default_workload`], for a workload that has only a name.
     #[doc(hidden)]
+    #[deprecated = "call `with_default_workload`"]
     pub fn with_workload_of_bugs(self, name: Option<String>) -> Self {
         let mut fields = Map::new();
         if let Some(name) = name {

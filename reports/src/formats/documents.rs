@@ -35,15 +35,16 @@ pub fn documents_since(
     of_scenarios(results, None, baseline, version)
 }
 
-/// Returns the files for a campaign. `index.html` comes last.
+/// Like [`of_campaign`], without the course of the campaign.
 ///
 /// # Errors
 /// Returns an error of the XML serializer.
+#[deprecated = "call `of_campaign`, with `Course::default()` if the course is unknown"]
 pub fn of_fuzz(campaign: &CampaignResults, version: &str) -> io::Result<Vec<ReportFile>> {
     of_campaign((campaign, &Course::default()), version)
 }
 
-/// Like [`of_fuzz`], with the course of the campaign.
+/// Returns the files for a campaign. `index.html` comes last.
 ///
 /// # Errors
 /// Returns an error of the XML serializer.

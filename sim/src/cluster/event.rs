@@ -80,6 +80,7 @@ pub enum Harm {
 impl Harm {
     /// Returns true if a reader can detect the damage without remembering the earlier content.
     #[must_use]
+    #[deprecated = "compare with `Harm::Lost`, the only damage that a reader cannot detect"]
     pub const fn is_detectable(self) -> bool {
         !matches!(self, Self::Lost)
     }

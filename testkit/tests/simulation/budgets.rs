@@ -128,7 +128,7 @@ fn two_bugs() -> Simulation<Node> {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_known_failure_hides_no_other_and_must_occur() {
     failure(
         two_bugs().known_failures([]),

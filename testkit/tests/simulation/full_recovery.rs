@@ -42,7 +42,7 @@ fn a_node_that_keeps_restarting_is_no_excuse() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn random_faults_show_a_cluster_that_stays_slow() {
     let script: Script = |node, input, cx| match input {
         Input::Call { id, .. } if cx.life() > Life(1) => _ = node.received.insert(NodeId(0), id.0),

@@ -4,6 +4,7 @@
 mod bucket;
 mod budgets;
 mod calls;
+mod custom_clients;
 #[path = "../../src/date.rs"]
 mod date;
 mod fast_paths;

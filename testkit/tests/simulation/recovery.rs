@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_recovering_node_does_not_count_and_faults_leave_enough_others() {
     // After a restart, a node must hear from both others.
     let script: Script = |node, input, cx| match input {
@@ -141,7 +141,7 @@ fn clients_must_be_served_while_the_faults_do_not_change() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn service_under_slowness_is_judged_only_if_the_test_asks_for_it() {
     /// Answers only while it has the echo of a recent tick from the other node.
     fn answer<const TICKS: u64>(node: &mut Node, input: Input<Node>, cx: &mut Context<'_, Node>) {

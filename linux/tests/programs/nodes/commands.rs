@@ -44,3 +44,29 @@ fn the_status_of_a_final_command_decides() {
     test("0").assert_holds(0..1);
     failure(test("3"), &["finally_check", "status 3"]);
 }
+
+#[test]
+fn a_command_must_end_within_its_limit() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("finally_check");
+    fs::write(&path, "#!/bin/sh\nsleep 10\n").unwrap();
+    fs::set_permissions(&path, Permissions::from_mode(0o755)).unwrap();
+    let test = |seconds: u64| {
+        let commands = Program::of_commands(folder.path()).commands_end_within(Span::secs(seconds));
+        Process::of_kind("db", 1, server("true")).command_node(commands).random_faults([])
+    };
+    test(11).assert_holds(0..1);
+    failure(test(9), &["finally_check", "does not end within 9s"]);
+}
+
+#[test]
+fn a_required_role_must_have_a_holder_soon_after_the_faults() {
+    let test = |seconds: u64| {
+        let program = server("sleep 10; echo leads").role("leader", "leads", "follows");
+        let program = program.required_role("leader", Span::secs(seconds));
+        let crash = during(Fault::crash(Target::All), 12_000, 100);
+        Process::nodes(1, program).faults([crash]).lasting(Span::secs(13))
+    };
+    test(15).assert_holds(0..1);
+    failure(test(5), &["has the role `leader`", "the limit is 5s"]);
+}
