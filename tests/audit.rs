@@ -21,7 +21,7 @@ fn run_for_json(args: &[&str]) -> Value {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn the_json_document_names_the_property_that_caught_a_bug() {
     let args = ["audit", "paxos", "--mutant", ID, "--format", "json", "--seeds", "60"];
     let results = run_for_json(&args);
@@ -46,7 +46,7 @@ fn the_json_document_names_the_property_that_caught_a_bug() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn every_planted_bug_has_a_command_line_that_reproduces_it() {
     let (exit, text, _) = interregnum(&["audit", "--mutant", ID]);
     assert_eq!(exit, Exit::Passed, "{text}");
@@ -102,7 +102,7 @@ fn shrunk_scenario(out: &Path) -> PathBuf {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_caught_bug_is_stored_as_a_shrunk_scenario_that_fails_again() {
     let folder = Folder::new();
     let out = folder.join("new/audit");
@@ -141,7 +141,7 @@ fn a_slot_that_is_applied_before_it_is_chosen_is_a_violation() {
 
 /// Here the planted bug counts as a real failure, because the scenario does not expect it.
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_failed_run_is_stored_as_a_shrunk_scenario() {
     let folder = Folder::new();
     let file = folder.join("storm.json");
@@ -173,7 +173,7 @@ fn a_failed_run_is_stored_as_a_shrunk_scenario() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn failures_of_scenarios_with_equal_file_names_are_stored_separately() {
     let folder = Folder::new();
     // The longest name that most file systems allow.

@@ -18,7 +18,7 @@ fn run(folder: &Folder, options: &str) -> (Option<i32>, String) {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_doubled_session_is_a_change_and_other_seeds_are_none() {
     let folder = Folder::with("s.json", failover());
     run(&folder, "s.json --seeds 0..10 --out old");
@@ -62,7 +62,7 @@ fn a_baseline_names_lost_tests_and_new_violations_and_may_be_its_own_folder() {
 }
 
 #[test]
-#[ignore = "takes minutes, so it runs every night"]
+#[ignore = "takes minutes (.ci/nightly long-tests)"]
 fn other_seeds_seldom_show_a_change() {
     let folder = Folder::with("failover.json", failover());
     let mut swarm = json_of(include_str!("../scenarios/register/swarm.json"));

@@ -61,7 +61,7 @@ fn read(path: &str) -> String {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn the_output_in_the_documents_is_current() {
     for path in documents() {
         if path != "CONTRIBUTING.md" && path != COMPARISONS {
@@ -91,7 +91,7 @@ fn the_tour_shows_lines_of_its_scenarios() {
 }
 
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly long-tests)"]
 fn the_comparisons_are_current() {
     check_output(COMPARISONS);
 }

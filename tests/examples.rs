@@ -62,7 +62,7 @@ fn shell_blocks(page: &str) -> Vec<String> {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn the_campaigns_in_the_readme_find_a_bug() {
     let folder = example_folder();
     // With a budget of time, a busy computer might not reach the bug.
@@ -82,7 +82,7 @@ fn the_campaigns_in_the_readme_find_a_bug() {
     }
     let tasks = folder.read("slurm.txt");
     for task in
-        ["part 0/20, chosen by SLURM_ARRAY_TASK_ID", "part 19/20, chosen by SLURM_ARRAY_TASK_ID"]
+        ["shard 0/20, chosen by SLURM_ARRAY_TASK_ID", "shard 19/20, chosen by SLURM_ARRAY_TASK_ID"]
     {
         assert!(tasks.contains(task), "{tasks}");
     }
@@ -112,7 +112,7 @@ fn script_of(page: &str, name: &str) -> String {
 
 /// If an issue cannot be opened, the others are opened all the same, and the next night makes up for it.
 #[test]
-#[ignore = "needs jq"]
+#[ignore = "needs jq (.ci/run)"]
 fn the_example_workflow_opens_one_issue_for_each_bug() {
     let folder = example_folder();
     // The test compares whole titles. With these scenarios, the retried bug has the same title in both nights.
@@ -122,19 +122,19 @@ fn the_example_workflow_opens_one_issue_for_each_bug() {
     folder.write("scenarios/second.json", failing(second));
     let workflow = include_str!("../docs/examples/fuzz.yml");
     let run_step = |name: &str, run: &str| {
-        let script = script_of(workflow, name).replace("${{ matrix.part }}", "3");
+        let script = script_of(workflow, name).replace("${{ matrix.shard }}", "3");
         let script = script.replace("--for \"$FOR\"", "--seeds 16 --reduction 5%");
         let variables = [("GITHUB_RUN_ID", run), ("GITHUB_STEP_SUMMARY", "summary.md")];
         let (exit, _, error) = bash(folder.path(), &["-eo", "pipefail", "-c", &script], &variables);
         assert_eq!(exit, Some(1), "{error}");
     };
-    fs::create_dir(folder.join("parts")).unwrap();
+    fs::create_dir(folder.join("shards")).unwrap();
     let titles = ["4712", "4713"].map(|run| {
         run_step("fuzz", run);
-        fs::rename(folder.join("fuzz"), folder.join("parts/3")).unwrap();
+        fs::rename(folder.join("fuzz"), folder.join("shards/3")).unwrap();
         run_step("report", run);
         // The cache has what the night before has found.
-        fs::rename(folder.join("parts/3"), folder.join("fuzz")).unwrap();
+        fs::rename(folder.join("shards/3"), folder.join("fuzz")).unwrap();
         fs::remove_dir_all(folder.join("report")).unwrap();
         let issues = folder.read("issues.txt");
         let titles = issues.split("issue\ncreate\n--title\n").skip(1);
@@ -161,7 +161,7 @@ const COMPLETE: &str = "action: FailIndex
 ";
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn the_example_for_kubernetes_finds_a_bug() {
     let folder = example_folder();
     let manifest = include_str!("../docs/examples/fuzz-kubernetes.yml");
@@ -178,7 +178,7 @@ fn the_example_for_kubernetes_finds_a_bug() {
     run("fuzz", "19");
     let report = run("report", "");
     assert!(report.contains("interregnum replay scenarios/planted.json --seed"), "{report}");
-    assert!(report.contains("missing parts: 1/20, 2/20") && !report.contains("19/20"), "{report}");
+    assert!(report.contains("missing shards: 1/20, 2/20") && !report.contains("19/20"), "{report}");
     assert!(folder.join("report/index.html").exists());
 }
 

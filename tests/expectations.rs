@@ -15,7 +15,7 @@ fn run(folder: &Path, seeds: &str) -> Value {
 /// A fault-free run also elects leaders, answers clients and takes snapshots. The scenarios must require events that
 /// only their faults can cause.
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly slow-tests)"]
 fn required_counts_need_the_faults_of_the_scenario() {
     const SEEDS: usize = 4;
     let folder = tempfile::tempdir().unwrap();

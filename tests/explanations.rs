@@ -54,7 +54,7 @@ fn the_tables_of_a_failure_need_verbose() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_reduction_keeps_the_workload_of_the_file() {
     let mut scenario = json_of(&std::fs::read_to_string(RANDOM_FAILURE).unwrap());
     scenario["workload"] = json!({ "clients": 7, "pause": "30ms" });

@@ -235,7 +235,7 @@ fn a_planted_bug_is_found_without_any_one_reduction() {
 /// Tries all planted bugs of `paxos`. Without two of the reductions, most searches are too slow for a debug build, so
 /// only bugs with few states are tried.
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly slow-tests)"]
 fn planted_bugs_are_found_without_any_one_reduction() {
     let few = ["accept-is-no-promise", "acknowledges-early", "minority-quorum"];
     for reduction in REDUCTIONS {
@@ -314,7 +314,7 @@ fn a_search_at_its_limit_of_memory_suggests_only_options_that_are_not_set() {
 
 #[cfg(target_os = "linux")]
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_search_uses_its_memory_and_exceeds_it_by_a_fifth_at_most() {
     const LIMIT_MIB: u64 = 100;
     let folder = Folder::with("wide.json", wide_model());

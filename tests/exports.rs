@@ -18,13 +18,13 @@ fn replay(form: &str, more: &[&str]) -> String {
 
 /// Traces are for readers who do not know the Rust types behind them.
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn short_traces_contain_no_rust_types() {
     assert_no_rust_types(Some("1s"));
 }
 
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly slow-tests)"]
 fn long_traces_contain_no_rust_types() {
     assert_no_rust_types(None);
 }

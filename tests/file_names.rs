@@ -90,7 +90,7 @@ fn no_command_prints_a_line_that_a_name_or_title_has_forged() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn printed_command_lines_work_in_bash() {
     for name in [
         b"-caf\xe9 it's\xff0\\".as_slice(),

@@ -32,7 +32,7 @@ impl PreparedScenario for DistinctFailures {
 
 /// Two machines find more than 100 bugs each. Each of them, and the merged report, has 100 pages and lists the rest.
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn every_finding_is_listed_with_its_scenario_and_seed() {
     let folder = Folder::with("found.json", failing(include_str!("transcripts/run.in/found.json")));
     let toy = ChangedToy { bugs: Toy.mutants(), wrap: |_, runs| Box::new(DistinctFailures(runs)) };
@@ -83,7 +83,7 @@ fn only_finding(folder: &Folder) -> String {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_finding_is_retried_on_its_changed_source_file() {
     let folder = Folder::new();
     let night =

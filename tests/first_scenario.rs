@@ -32,7 +32,7 @@ fn the_first_scenario_of_each_system_passes() {
 }
 
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly long-tests)"]
 fn the_first_scenario_of_each_system_passes_with_99_of_100_seeds() {
     check_first_scenarios(100, 1);
 }

@@ -81,7 +81,7 @@ fn run_with_signals(folder: &Folder, args: &str, kills: u64, whole_time: Duratio
 
 /// Findings, pages and counts must be the same as without signals.
 #[test]
-#[ignore = "takes half a minute, so it runs every night"]
+#[ignore = "takes half a minute (.ci/nightly kills)"]
 fn a_campaign_survives_being_killed() {
     let folder = failing_scenarios();
     let kills: u64 = std::env::var("INTERREGNUM_KILLS").map_or(4, |kills| kills.parse().unwrap());
@@ -261,7 +261,7 @@ fn a_damaged_journal_is_reported() {
     assert!(error.contains("out/journal: the journal is damaged: it is empty"), "{error}");
 }
 
-/// A merged report passes only if it has all parts of the campaign, and if each part is complete.
+/// A merged report passes only if it has all shards of the campaign, and if each shard is complete.
 #[test]
 fn a_merged_report_names_missing_and_unfinished_parts() {
     let folder = Folder::with("passing.json", PASSING);
@@ -287,19 +287,19 @@ fn a_merged_report_names_missing_and_unfinished_parts() {
     folder.write("begun/.interregnum-lock", "");
     let merges = [
         ("0 1 2", None),
-        ("0", Some("missing parts: 1/3, 2/3")),
-        ("2", Some("missing parts: 0/3, 1/3")),
-        ("1 copy 1", Some("missing parts: 0/3, 2/3")),
-        ("0 2", Some("missing parts: 1/3")),
-        ("0 killed 2", Some("part 1/3 was interrupted after 0 of 2 runs")),
+        ("0", Some("missing shards: 1/3, 2/3")),
+        ("2", Some("missing shards: 0/3, 1/3")),
+        ("1 copy 1", Some("missing shards: 0/3, 2/3")),
+        ("0 2", Some("missing shards: 1/3")),
+        ("0 killed 2", Some("shard 1/3 was interrupted after 0 of 2 runs")),
         ("0 killed 1 2", None),
-        ("0 empty 2", Some("missing parts: 1/3")),
-        ("0 begun 2", Some("missing parts: 1/3")),
+        ("0 empty 2", Some("missing shards: 1/3")),
+        ("0 begun 2", Some("missing shards: 1/3")),
         ("few0 few1 few2", None),
         // Merged reports can be merged again.
         ("out0 0", None),
         ("out4 1", None),
-        ("out4 2", Some("missing parts: 1/3")),
+        ("out4 2", Some("missing shards: 1/3")),
     ];
     for (number, (parts, expected)) in merges.into_iter().enumerate() {
         let (exit, text, error) = folder.run(&format!("report {parts} --out out{number}"));
@@ -321,7 +321,7 @@ fn comparable_results(folder: &Folder, out: &str) -> Value {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn merged_parts_equal_the_whole_campaign() {
     let folder = failing_scenarios();
     let args = "fuzz found --seeds 7 --reduction 0% --quiet --out";
@@ -334,7 +334,7 @@ fn merged_parts_equal_the_whole_campaign() {
     }
     let (exit, text, error) = folder.run("report 2 copy 0 1 --out merged");
     assert_eq!(exit, Some(1), "{error}");
-    assert!(error.contains("copy: left out, because another folder has the same part"), "{error}");
+    assert!(error.contains("copy: left out, because another folder has the same shard"), "{error}");
     assert!(!text.contains("missing"), "{text}");
     let [whole, merged] = ["whole", "merged"].map(|out| comparable_results(&folder, out));
     assert_eq!(whole["seeds"], 14);
@@ -358,7 +358,7 @@ fn merged_parts_equal_the_whole_campaign() {
 
     let (exit, text, _) = folder.run("report 0 2 --out part");
     assert_eq!(exit, Some(1));
-    assert!(text.contains("missing parts: 1/3"), "{text}");
+    assert!(text.contains("missing shards: 1/3"), "{text}");
 }
 
 /// Runs a campaign until the journal in `out` counts this many runs, and kills it. Returns the journal's state.
@@ -404,7 +404,7 @@ fn first_runs_by_events(texts: &[String], shard: Shard, runs: u64) -> Vec<Scenar
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn killed_parts_with_a_budget_of_time_make_the_planned_runs() {
     let folder = Folder::new();
     let chaos = |time| format!(r#""duration": "{time}", "chaos": {{ "for": "{time}" }}"#);
@@ -426,7 +426,7 @@ fn killed_parts_with_a_budget_of_time_make_the_planned_runs() {
         let expected = first_runs_by_events(&texts, shard, state["seeds"].as_u64().unwrap());
         for (number, expected) in expected.iter().enumerate() {
             let made = ["runs", "events"].map(|name| state["scenarios"][number][name].clone());
-            assert_eq!(made, [expected.runs, expected.events], "{number}.json in part {shard}");
+            assert_eq!(made, [expected.runs, expected.events], "{number}.json in shard {shard}");
             events[number] += expected.events;
         }
     }
@@ -437,7 +437,7 @@ fn killed_parts_with_a_budget_of_time_make_the_planned_runs() {
     assert!((85..=95).contains(&(100 * chaos_events / (chaos_events + events[2]))), "{events:?}");
 }
 
-/// A machine that never started has left the part of the night before in its folder.
+/// A machine that never started has left the shard of the night before in its folder.
 #[test]
 fn a_report_leaves_parts_of_other_campaigns_out() {
     let folder = Folder::with("passing.json", PASSING);
@@ -454,7 +454,10 @@ fn a_report_leaves_parts_of_other_campaigns_out() {
     let left_out = |part: &str| format!("{part}: left out, because it has another campaign");
     let (exit, text, error) = report("parts-0 parts-1 parts-2");
     assert_eq!(exit, Some(3), "{text}{error}");
-    assert!(text.contains("missing parts: 1/3") && error.contains(&left_out("parts-1")), "{error}");
+    assert!(
+        text.contains("missing shards: 1/3") && error.contains(&left_out("parts-1")),
+        "{error}"
+    );
     assert_eq!(
         folder.run("report report").0,
         Some(3),
@@ -467,9 +470,12 @@ fn a_report_leaves_parts_of_other_campaigns_out() {
     folder.write("parts-0/journal", folder.read("parts-0/journal"));
     let (exit, text, error) = report("parts-0 parts-1 parts-2 parts-3");
     assert_eq!(exit, Some(3), "{text}{error}");
-    assert!(text.contains("missing parts: 0/2") && error.contains(&left_out("parts-0")), "{error}");
+    assert!(
+        text.contains("missing shards: 0/2") && error.contains(&left_out("parts-0")),
+        "{error}"
+    );
 
-    // A later trial in one piece must not displace the parts.
+    // A later trial in one piece must not displace the shards.
     fuzz("4", "0/1", "trial");
     let (exit, text, error) = report("parts-3 trial");
     assert_eq!(exit, Some(3), "{text}{error}");
@@ -477,7 +483,7 @@ fn a_report_leaves_parts_of_other_campaigns_out() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn earlier_findings_are_tried_first() {
     let folder = failing_scenarios();
     let night_with =
@@ -525,7 +531,7 @@ fn earlier_findings_are_tried_first() {
 
 /// Each finding has a link, even in the second campaign, where it is already known.
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn the_page_of_a_campaign_links_to_its_findings() {
     let folder = failing_scenarios();
     for (night, seed) in ["20261217", "20261218"].into_iter().enumerate() {

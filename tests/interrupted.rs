@@ -107,7 +107,7 @@ done"#;
 /// A terminal sends the signal of Ctrl-C to the shell and to the command. The shell ends its loop only if the signal has
 /// ended the command, too.
 #[test]
-#[ignore = "needs script"]
+#[ignore = "needs script (.ci/run)"]
 fn ctrl_c_ends_a_shell_loop() {
     let folder = Folder::with("endless.json", ENDLESS);
     let shell = ["bash", "-c", LOOP, env!("CARGO_BIN_EXE_interregnum")];

@@ -67,7 +67,7 @@ fn run_with_crashes(
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn killed_nodes_restart_and_no_acknowledged_write_is_lost() {
     let (folder, exit, results) = run_with_crashes("paxos", "", crash_count());
     assert_eq!(exit, Some(0), "{results:#}");
@@ -186,7 +186,7 @@ fn paxos_survives_partitions_and_pauses() {
 }
 
 #[test]
-#[ignore = "needs idle cores"]
+#[ignore = "needs idle cores (.ci/run)"]
 fn register_survives_lost_messages_and_bad_disks() {
     let folder = Folder::new();
     let delay = r#""extra": { "min": "1ms", "mean": "20ms" }"#;
@@ -222,7 +222,7 @@ fn register_survives_lost_messages_and_bad_disks() {
 }
 
 #[test]
-#[ignore = "needs idle cores"]
+#[ignore = "needs idle cores (.ci/run)"]
 fn single_processes_and_roles_can_be_hit() {
     let scenario = fault_scenario(
         "leadership",
@@ -242,7 +242,7 @@ fn single_processes_and_roles_can_be_hit() {
 }
 
 #[test]
-#[ignore = "needs idle cores"]
+#[ignore = "needs idle cores (.ci/run)"]
 fn wrong_clocks_and_paused_leaders_do_not_give_two_leaders() {
     let scenario = fault_scenario(
         "election",
@@ -278,19 +278,19 @@ const PLANTED: [(&str, &str); 11] = [
 ];
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn planted_bugs_of_paxos_are_caught_by_their_properties() {
     assert_planted_bugs_are_caught("paxos");
 }
 
 #[test]
-#[ignore = "needs idle cores"]
+#[ignore = "needs idle cores (.ci/run)"]
 fn planted_bugs_of_the_lease_are_caught_by_their_properties() {
     assert_planted_bugs_are_caught("paxos-lease");
 }
 
 #[test]
-#[ignore = "needs idle cores"]
+#[ignore = "needs idle cores (.ci/run)"]
 fn planted_bugs_of_the_register_are_caught_by_their_properties() {
     assert_planted_bugs_are_caught("register");
 }

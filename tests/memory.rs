@@ -24,7 +24,7 @@ fn peak_bytes(subcommand: &str, scenario: &Value) -> (u64, Value) {
 }
 
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly long-tests)"]
 fn memory_does_not_grow_with_the_length_of_a_run() {
     let hung_disk = json!({ "at": "1s", "hung_disk": { "target": { "node": 0 } } });
     for (system, workload, faults) in [
@@ -43,7 +43,7 @@ fn memory_does_not_grow_with_the_length_of_a_run() {
 }
 
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly long-tests)"]
 fn bytes_per_state_is_the_memory_of_the_process() {
     let text = include_str!("../scenarios/explore/register/write-and-read.json");
     let (peak, result) = peak_bytes("explore", &serde_json::from_str(text).unwrap());

@@ -40,7 +40,7 @@ fn the_github_summary_is_appended_to() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn an_audit_writes_all_its_documents() {
     let folder = Folder::new();
     let (exit, junit, _) =
@@ -76,7 +76,7 @@ fn bash_accepts_its_completions() {
 }
 
 #[test]
-#[ignore = "needs zsh"]
+#[ignore = "needs zsh (.ci/run)"]
 fn zsh_accepts_its_completions() {
     check_completions("zsh");
 }
@@ -99,7 +99,7 @@ fn every_subcommand_has_a_manual_page() {
 }
 
 #[test]
-#[ignore = "needs groff"]
+#[ignore = "needs groff (.ci/run)"]
 fn the_manual_pages_are_valid() {
     let folder = Folder::new();
     assert_eq!(folder.run("man --out .").0, Some(0));

@@ -180,7 +180,7 @@ fn a_short_session_costs_failovers_from_healthy_leaders() {
 }
 
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly long-tests)"]
 fn availability_follows_the_binomial_law() {
     let mut scenario = json_of(NODES);
     scenario["duration"] = json!("1d");
@@ -200,7 +200,7 @@ fn availability_follows_the_binomial_law() {
 
 /// The model gets only what the scenario says, and the time of a restart, which is the mean standstill.
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly long-tests)"]
 fn goodput_follows_the_model_of_daly() {
     let mut job = json_of(JOB);
     job["cluster"]["nodes"] = json!(6);

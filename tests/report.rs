@@ -41,7 +41,7 @@ fn check_rewritten(args: &[&str], results: &str) -> BTreeMap<String, String> {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn all_documents_can_be_written_again_from_the_stored_results() {
     let [failing_scenario, planted, panics] = ["found", "planted", "panics"].map(toy_scenario);
     let paxos = "paxos/ignores-reported-value";
@@ -72,7 +72,7 @@ fn all_documents_can_be_written_again_from_the_stored_results() {
 
 /// A new report removes the files of the old one, but no other files.
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_folder_contains_one_report() {
     let folder = Folder::new();
     let out = folder.arg("out");

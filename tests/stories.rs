@@ -126,7 +126,7 @@ fn a_session_that_may_be_too_short_runs_with_a_warning() {
 }
 
 #[test]
-#[ignore = "runs all scenarios, so it runs every night"]
+#[ignore = "runs all scenarios (.ci/nightly slow-tests)"]
 fn each_pass_fits_one_screen_and_most_failures_do() {
     assert_in_order(
         &output(&["run", ROLLBACK]),
@@ -152,7 +152,7 @@ fn each_pass_fits_one_screen_and_most_failures_do() {
 
 #[test]
 #[cfg(target_os = "linux")]
-#[ignore = "needs idle cores"]
+#[ignore = "needs idle cores (.ci/run)"]
 fn the_progress_of_a_campaign_moves_in_a_terminal() {
     let folder = Folder::new();
     // `script` runs a command in a pseudo-terminal.
@@ -210,7 +210,7 @@ fn repeated_pauses_are_folded_and_leave_room_for_the_cause_of_a_failover() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn each_listed_fault_is_told_and_a_long_run_ends_with_totals() {
     let text = output(&["run", "scenarios/leadership/rolling-restart.json"]);
     assert_in_order(&text, &["n0 loses", "n1 loses", "n2 loses", "n3 loses", "n4 loses", "In all"]);
@@ -270,7 +270,7 @@ fn the_first_command_of_the_readme_fits_40_rows_and_names_no_ids() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_story_leaves_out_routine_and_does_not_put_a_rank_on_its_former_node() {
     let text = output(&["replay", "scenarios/election/leader-pauses-register.json", "--steps"]);
     assert!(!text.contains("the resource refuses"), "{text}");

@@ -157,13 +157,13 @@ fn check_runs(count: usize) {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_random_run_of_each_system_agrees_with_its_trace() {
     check_runs(SYSTEMS.len());
 }
 
 #[test]
-#[ignore = "takes minutes, so it runs every night"]
+#[ignore = "takes minutes (.ci/nightly slow-tests)"]
 fn two_hundred_random_runs_agree_with_their_traces() {
     check_runs(200);
 }

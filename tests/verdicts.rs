@@ -46,7 +46,7 @@ fn a_further_seed_shows_the_expected_failure() {
 }
 
 #[test]
-#[ignore = "makes 10,000 runs, so it runs every night"]
+#[ignore = "makes 10,000 runs (.ci/nightly slow-tests)"]
 fn the_search_for_a_seed_ends() {
     let folder = folder_with(json!({
         "system": "paxos-lease",
@@ -65,7 +65,7 @@ fn an_outdated_history_is_searched_again() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_file_may_expect_the_consequence_of_a_planted_bug() {
     for (text, consequence, seed) in [
         (include_str!("../scenarios/audit/election/no-wait-after-start.json"), "L1", "0"),
@@ -103,7 +103,7 @@ fn changes_that_are_never_complete_are_inconclusive() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_search_must_complete_the_changes_of_its_file() {
     let replace = |remove| json!({ "at": "1s", "add": 1, "remove": remove });
     let searched = replace(json!({ "node": 0 }));

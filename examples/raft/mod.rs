@@ -66,7 +66,7 @@ fn the_log_is_linearizable() {
 }
 
 #[test]
-#[ignore = "takes half a minute, so it runs every night"]
+#[ignore = "takes half a minute (.ci/nightly slow-tests)"]
 fn more_seeds_catch_the_rarer_bugs() {
     // These need several elections in a row. The faults of real servers catch them, in the benchmark `plans`.
     let rarest = ["commits-old-terms", "snapshots-without-sessions"];

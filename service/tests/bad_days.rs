@@ -16,7 +16,7 @@ fn led_by_a() -> (Cluster, Process) {
 }
 
 #[test]
-#[ignore = "needs namespaces"]
+#[ignore = "needs namespaces (.ci/run)"]
 fn a_cluster_recovers_after_its_nodes_have_swapped_addresses() {
     let mut cluster = Cluster::start_with_names("2s");
     // In the last round all computers move, and the services keep running.
@@ -49,7 +49,7 @@ fn a_cluster_recovers_after_its_nodes_have_swapped_addresses() {
 }
 
 #[test]
-#[ignore = "needs namespaces"]
+#[ignore = "needs namespaces (.ci/run)"]
 fn a_node_that_the_command_does_not_reach_is_not_taken_for_dead() {
     let (mut cluster, _lead) = led_by_a();
     let first_syn = "ip saddr 10.0.0.4 tcp flags syn limit rate 1/hour burst 1 packets";
@@ -69,7 +69,7 @@ fn a_node_that_the_command_does_not_reach_is_not_taken_for_dead() {
 }
 
 #[test]
-#[ignore = "needs namespaces"]
+#[ignore = "needs namespaces (.ci/run)"]
 fn a_slow_or_dead_name_server_delays_only_new_addresses() {
     let (mut cluster, _lead) = led_by_a();
     cluster.network().name_server().delay = Duration::from_millis(1_500);
@@ -87,7 +87,7 @@ fn a_slow_or_dead_name_server_delays_only_new_addresses() {
 }
 
 #[test]
-#[ignore = "needs namespaces"]
+#[ignore = "needs namespaces (.ci/run)"]
 fn a_restart_is_safe_only_if_the_service_can_start_again() {
     let (cluster, _lead) = led_by_a();
     let is_refused = |obstacle: &str| {
@@ -142,7 +142,7 @@ fn a_restart_is_safe_only_if_the_service_can_start_again() {
 }
 
 #[test]
-#[ignore = "needs namespaces"]
+#[ignore = "needs namespaces (.ci/run)"]
 fn the_error_of_a_full_disk_reaches_the_operator() {
     let (mut cluster, _lead) = led_by_a();
     cluster.fill_disk(0);
@@ -174,7 +174,7 @@ fn the_error_of_a_full_disk_reaches_the_operator() {
 }
 
 #[test]
-#[ignore = "needs namespaces"]
+#[ignore = "needs namespaces (.ci/run)"]
 fn a_node_starts_no_program_until_a_majority_has_told_it_the_drain_orders() {
     let mut cluster = Cluster::found_on_network(&["--term", "1s"]);
     cluster.serve_all(&[]);

@@ -10,7 +10,7 @@ const CONTAINER: [&str; 5] = ["unshare", "--pid", "--fork", "--kill-child", "--m
 const LEAD: [&str; 7] = [REGENT, "lead", ROLE, "--", "sh", "-c", STUBBORN];
 
 #[test]
-#[ignore = "needs namespaces"]
+#[ignore = "needs namespaces (.ci/run)"]
 fn the_first_process_of_a_container_needs_no_cgroup() {
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
     cluster.serve_all(&["--no-cgroups"]);
@@ -34,7 +34,7 @@ fn the_first_process_of_a_container_needs_no_cgroup() {
 }
 
 #[test]
-#[ignore = "needs namespaces"]
+#[ignore = "needs namespaces (.ci/run)"]
 fn a_stop_in_a_container_ends_with_the_last_process_of_the_program() {
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "20s"]);
     cluster.serve_all(&["--no-cgroups"]);
@@ -52,7 +52,7 @@ fn a_stop_in_a_container_ends_with_the_last_process_of_the_program() {
 }
 
 #[test]
-#[ignore = "needs namespaces"]
+#[ignore = "needs namespaces (.ci/run)"]
 fn a_container_ends_if_its_program_cannot_be_killed() {
     // Without the capability to kill, root cannot signal the processes of other users.
     let container = [&CONTAINER[..], &["setpriv", "--bounding-set", "-kill"]].concat();
@@ -68,7 +68,7 @@ fn a_container_ends_if_its_program_cannot_be_killed() {
 
 /// Without cgroups the service cannot kill, so only the converted deadline keeps the promise.
 #[test]
-#[ignore = "needs namespaces"]
+#[ignore = "needs namespaces (.ci/run)"]
 fn deadlines_hold_with_any_offset_of_the_clock() {
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
     cluster.serve_all(&["--no-cgroups"]);
@@ -95,7 +95,7 @@ fn deadlines_hold_with_any_offset_of_the_clock() {
 
 /// In its container, the service sees neither the process nor the cgroup that it has stored.
 #[test]
-#[ignore = "needs namespaces and cgroup v2"]
+#[ignore = "needs namespaces and cgroup v2 (.ci/run)"]
 fn a_service_that_restarts_in_a_container_takes_no_program_for_ended() {
     let mut cluster = Cluster::start("3s");
     cluster.require_cgroups();
@@ -111,7 +111,7 @@ fn a_service_that_restarts_in_a_container_takes_no_program_for_ended() {
 
 /// The ids in that `/proc` belong to other processes, so the service must not use their cgroups.
 #[test]
-#[ignore = "needs namespaces"]
+#[ignore = "needs namespaces (.ci/run)"]
 fn a_service_does_not_trust_the_proc_of_an_outer_namespace() {
     let cluster = Cluster::found(Path::new(REGENT), &[]);
     let script = "$0 serve & exec $0 lead job --require-cgroup -- true";
@@ -122,7 +122,7 @@ fn a_service_does_not_trust_the_proc_of_an_outer_namespace() {
 }
 
 #[test]
-#[ignore = "needs namespaces and cgroup v2"]
+#[ignore = "needs namespaces and cgroup v2 (.ci/run)"]
 fn a_lead_finds_its_cgroup_under_another_path_or_reports_that_it_has_none() {
     let cluster = Cluster::start("2s");
     cluster.require_cgroups();

@@ -28,7 +28,7 @@ pub(crate) fn harm(path: &Path, kind: u32, older: &[u8]) {
 }
 
 #[test]
-#[ignore = "needs namespaces"]
+#[ignore = "needs namespaces (.ci/run)"]
 fn a_node_with_a_damaged_file_refuses_to_start_or_repeats_no_epoch() {
     let mut cluster = Cluster::start_with_names("1s");
     let folder = cluster.path("b/b");

@@ -52,7 +52,7 @@ fn a_folder_may_have_a_path_that_is_too_long_for_a_socket() {
 
 /// Runs the lines of the guide as they stand, at other addresses.
 #[test]
-#[ignore = "needs idle cores"]
+#[ignore = "needs idle cores (.ci/run)"]
 fn the_lines_of_the_guide_show_a_program_that_moves() {
     let guide = include_str!("../../docs/regent.md");
     let block = guide.split("```bash\n").find(|block| block.starts_with("regent init")).unwrap();

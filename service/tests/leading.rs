@@ -99,7 +99,7 @@ fn a_program_gets_its_grace_before_the_next_one_starts() {
 }
 
 #[test]
-#[ignore = "needs root and cgroup v2"]
+#[ignore = "needs root and cgroup v2 (.ci/run)"]
 fn only_the_group_may_use_the_socket_and_programs_run_as_their_caller() {
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
     assert!(getuid().is_root(), "only root can act as another user");

@@ -9,7 +9,7 @@ use std::{fs, thread};
 
 /// Follows the steps of the manual.
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn a_program_runs_on_while_the_key_is_changed() {
     let mut cluster = Cluster::start("3s");
     cluster.require_cgroups();
@@ -57,7 +57,7 @@ fn the_status_says_why_a_node_cannot_be_restarted() {
 }
 
 #[test]
-#[ignore = "needs idle cores"]
+#[ignore = "needs idle cores (.ci/run)"]
 fn a_node_that_is_drained_while_it_is_down_starts_no_program() {
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
     // The others never hear of these orders, which must not outrank later ones.
@@ -164,7 +164,7 @@ fn a_node_is_refused_after_a_backup_was_restored_in_place() {
 }
 
 #[test]
-#[ignore = "needs strace"]
+#[ignore = "needs strace (.ci/run)"]
 fn the_counts_that_reveal_older_files_are_synced() {
     let cluster = Cluster::found(Path::new(REGENT), &[]);
     let strace = ["strace", "-Dfqqy", "-efdatasync", "-o../syncs", REGENT, "serve"];
@@ -174,7 +174,7 @@ fn the_counts_that_reveal_older_files_are_synced() {
 }
 
 #[test]
-#[ignore = "needs strace"]
+#[ignore = "needs strace (.ci/run)"]
 fn an_idle_node_syncs_at_most_three_times_a_second_and_writes_little() {
     let mut cluster = Cluster::found_on_disk(Path::new(REGENT), &[]);
     let strace =

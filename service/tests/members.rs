@@ -48,7 +48,7 @@ fn a_lost_disk_is_replaced_under_its_name_and_never_votes_with_its_old_id() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_refused_change_says_what_to_do_and_changes_nothing() {
     let mut cluster = Cluster::start("2s");
     let refuse = |cluster: &Cluster, nodes: &str, code, message| {
@@ -82,7 +82,7 @@ fn a_refused_change_says_what_to_do_and_changes_nothing() {
 }
 
 #[test]
-#[ignore = "needs namespaces"]
+#[ignore = "needs namespaces (.ci/run)"]
 fn future_members_must_reach_each_other() {
     let mut cluster = Cluster::found_on_network(&["--term", "2s"]);
     cluster.serve_all(&[]);
@@ -94,7 +94,7 @@ fn future_members_must_reach_each_other() {
 }
 
 #[test]
-#[ignore = "needs idle cores"]
+#[ignore = "needs idle cores (.ci/run)"]
 fn a_change_is_complete_only_when_the_new_members_have_the_log() {
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
     cluster.join(3, &[]);
@@ -138,7 +138,7 @@ fn a_change_is_complete_only_when_the_new_members_have_the_log() {
 }
 
 #[test]
-#[ignore = "needs idle cores"]
+#[ignore = "needs idle cores (.ci/run)"]
 fn a_member_that_missed_the_change_hears_of_it_from_nodes_that_it_does_not_know() {
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
     for node in [3, 4] {
@@ -168,7 +168,7 @@ fn a_member_that_missed_the_change_hears_of_it_from_nodes_that_it_does_not_know(
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn the_program_of_a_removed_node_keeps_its_term_even_if_a_new_node_takes_the_name() {
     // The removal must fall between 0.4 terms of silence and the kill after 0.75 terms.
     let mut cluster = Cluster::start("24s");
@@ -245,7 +245,7 @@ fn a_single_founder_that_is_created_again_is_refused_by_those_that_joined_it() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_node_changes_its_address_if_a_majority_keeps_theirs() {
     let mut cluster = Cluster::start("2s");
     cluster.join(3, &[]);
@@ -264,7 +264,7 @@ fn a_node_changes_its_address_if_a_majority_keeps_theirs() {
 }
 
 #[test]
-#[ignore = "needs idle cores"]
+#[ignore = "needs idle cores (.ci/run)"]
 fn half_of_the_new_members_do_not_complete_a_change() {
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
     cluster.join(3, &[]);
@@ -323,7 +323,7 @@ fn a_drain_needs_a_majority_of_the_present_members() {
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn a_new_node_does_not_use_the_cgroups_of_its_predecessor() {
     let mut cluster = Cluster::start("2s");
     cluster.require_cgroups();
@@ -335,7 +335,7 @@ fn a_new_node_does_not_use_the_cgroups_of_its_predecessor() {
 }
 
 #[test]
-#[ignore = "needs idle cores"]
+#[ignore = "needs idle cores (.ci/run)"]
 fn of_two_commands_at_once_the_loser_names_the_winner() {
     let mut cluster = Cluster::start("2s");
     for node in [3, 4] {

@@ -29,14 +29,14 @@ fn stays_connected(term: &str, time: Duration) {
 }
 
 #[test]
-#[ignore = "needs namespaces"]
+#[ignore = "needs namespaces (.ci/run)"]
 fn idle_connections_stay_open() {
     stays_connected("4s", Duration::from_secs(7));
 }
 
 /// `REGENT_TERMS` names other terms, such as `10m`. The program runs for three terms, and at least a minute.
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly regent-trials)"]
 fn a_healthy_cluster_keeps_its_program_and_its_connections() {
     let terms = env::var("REGENT_TERMS").unwrap_or("1s,10s".to_owned());
     thread::scope(|scope| {
@@ -49,7 +49,7 @@ fn a_healthy_cluster_keeps_its_program_and_its_connections() {
 
 /// Each node has a program, so the cuts hit the leader of the log as well as its followers.
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly regent-trials)"]
 fn cuts_of_a_third_of_the_term_stop_no_program() {
     let mut cluster = Cluster::found_on_network(&[]);
     cluster.serve_all(&[]);
@@ -72,7 +72,7 @@ fn cuts_of_a_third_of_the_term_stop_no_program() {
 }
 
 #[test]
-#[ignore = "needs namespaces"]
+#[ignore = "needs namespaces (.ci/run)"]
 fn connections_of_a_vanished_node_are_closed_and_its_messages_are_counted() {
     let mut cluster = Cluster::found_on_network(&["--term", "2s"]);
     cluster.serve_all(&["--metrics", "127.0.0.1:9400"]);
@@ -95,7 +95,7 @@ fn connections_of_a_vanished_node_are_closed_and_its_messages_are_counted() {
 }
 
 #[test]
-#[ignore = "needs namespaces"]
+#[ignore = "needs namespaces (.ci/run)"]
 fn init_creates_only_the_nodes_whose_addresses_the_computer_has() {
     let cluster = Cluster::found_on_network(&[]);
     let script = r#"echo 1 > /proc/sys/net/ipv4/ip_nonlocal_bind &&
@@ -114,7 +114,7 @@ fn init_creates_only_the_nodes_whose_addresses_the_computer_has() {
 }
 
 #[test]
-#[ignore = "needs namespaces"]
+#[ignore = "needs namespaces (.ci/run)"]
 fn a_host_name_may_be_unknown_at_first_and_may_move() {
     let mut cluster = Cluster::found_on_network(&["--term", "2s"]);
     let hosts = cluster.path("hosts");

@@ -12,7 +12,7 @@ fn has_reason(status: &Value, reason: &str) -> bool {
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn the_status_says_why_no_program_leads() {
     let mut cluster = Cluster::start("3s");
     cluster.require_cgroups();
@@ -55,7 +55,7 @@ fn the_status_says_why_no_program_leads() {
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn a_watcher_sees_each_move_with_its_reason() {
     let mut cluster = Cluster::start("3s");
     cluster.require_cgroups();
@@ -97,7 +97,7 @@ fn a_watcher_sees_each_move_with_its_reason() {
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn a_drained_node_stays_drained_after_a_restart() {
     let mut cluster = Cluster::start("2s");
     cluster.require_cgroups();

@@ -8,7 +8,7 @@ use std::time::Duration;
 use std::{env, fs, thread};
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn a_real_failover_is_judged_and_shown_on_a_page() {
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s", "--record"]);
     cluster.require_cgroups();
@@ -37,7 +37,7 @@ fn a_real_failover_is_judged_and_shown_on_a_page() {
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn a_real_replacement_is_judged() {
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s", "--record"]);
     cluster.require_cgroups();
@@ -68,14 +68,14 @@ fn a_real_replacement_is_judged() {
 }
 
 #[test]
-#[ignore = "needs idle cores"]
+#[ignore = "needs idle cores (.ci/run)"]
 fn a_dead_node_loses_its_role_although_no_service_runs_for_a_whole_term() {
     judge_expiry_over_restarts(REGENT);
 }
 
 /// That release has fixed timeouts, and expires such a session by a call.
 #[test]
-#[ignore = "needs REGENT_WITH_SILENCES"]
+#[ignore = "needs REGENT_WITH_SILENCES (.ci/before-release regent-upgrade)"]
 fn an_earlier_recording_is_judged_once_all_services_are_upgraded() {
     judge_expiry_over_restarts(
         &env::var("REGENT_WITH_SILENCES").expect("REGENT_WITH_SILENCES is not set"),

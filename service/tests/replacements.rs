@@ -16,7 +16,7 @@ fn add_computer(cluster: &mut Cluster, node: usize) {
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn a_program_runs_on_while_the_other_nodes_are_replaced() {
     let mut cluster = Cluster::start("4s");
     cluster.require_cgroups();
@@ -45,7 +45,7 @@ fn a_program_runs_on_while_the_other_nodes_are_replaced() {
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn a_program_runs_on_while_the_cluster_grows_and_shrinks() {
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "4s"]);
     cluster.require_cgroups();
@@ -73,7 +73,7 @@ fn a_program_runs_on_while_the_cluster_grows_and_shrinks() {
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn two_programs_never_run_at_once_while_nodes_are_replaced_and_killed() {
     let mut cluster = Cluster::found_on_disk(Path::new(REGENT), &["--term", "1s"]);
     cluster.serve_all(&[]);

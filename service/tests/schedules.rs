@@ -42,7 +42,7 @@ fn guard_of_a(cluster: &Cluster) -> i32 {
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn the_service_kills_the_program_of_a_killed_lead() {
     let strike = |cluster: &mut Cluster, first: Start| {
         // A stopped guard would be woken up when its parent ends.
@@ -76,7 +76,7 @@ fn without_a_cgroup_the_daemon_of_a_killed_lead_lives_on() {
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn the_guard_kills_the_program_if_lead_and_service_are_killed() {
     fails_over(|cluster, _| {
         cluster.services[0] = None;
@@ -85,7 +85,7 @@ fn the_guard_kills_the_program_if_lead_and_service_are_killed() {
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn the_guard_kills_the_program_if_lead_and_service_are_stopped() {
     let strike = |cluster: &mut Cluster, _| {
         for process in cluster.services[0].iter().chain(&cluster.leads[0]) {
@@ -102,7 +102,7 @@ fn the_guard_kills_the_program_if_lead_and_service_are_stopped() {
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn the_service_kills_the_program_if_lead_and_guard_are_stopped() {
     fails_over(|cluster, _| {
         cluster.leads[0].as_ref().unwrap().signal(SIGSTOP);
@@ -112,7 +112,7 @@ fn the_service_kills_the_program_if_lead_and_guard_are_stopped() {
 
 /// The session is too young to be taken over, so it expires one term after its last renewal, not after the restart.
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn a_restarted_service_kills_at_the_old_deadline() {
     fails_over_with_term("4s", |cluster, _| {
         cluster.services[0] = None;
@@ -124,7 +124,7 @@ fn a_restarted_service_kills_at_the_old_deadline() {
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn a_service_whose_log_is_not_read_still_kills() {
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
     cluster.require_cgroups();
@@ -146,7 +146,7 @@ fn a_service_whose_log_is_not_read_still_kills() {
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn lead_kills_the_program_if_service_and_guard_are_stopped() {
     fails_over(|cluster, _| {
         cluster.services[0].as_ref().unwrap().signal(SIGSTOP);
@@ -155,7 +155,7 @@ fn lead_kills_the_program_if_service_and_guard_are_stopped() {
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn children_are_killed_when_the_main_process_ends() {
     let mut cluster = fails_over(|_, first| signal(first.main, SIGKILL));
     assert_eq!(cluster.leads[0].as_mut().unwrap().exit_code(), Some(137));
@@ -163,7 +163,7 @@ fn children_are_killed_when_the_main_process_ends() {
 
 /// With its longer term, node `a` keeps its program for longer than the others would wait by their own setting.
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn nodes_wait_for_the_term_of_the_silent_node() {
     let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
     cluster.require_cgroups();
@@ -184,7 +184,7 @@ fn nodes_wait_for_the_term_of_the_silent_node() {
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn a_program_outlives_a_restart_of_its_service() {
     let mut cluster = Cluster::start("4s");
     cluster.require_cgroups();
@@ -206,7 +206,7 @@ fn a_program_outlives_a_restart_of_its_service() {
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn after_a_lost_disk_the_cluster_is_founded_again_with_higher_epochs() {
     let mut cluster = Cluster::start("2s");
     cluster.require_cgroups();
@@ -229,7 +229,7 @@ fn after_a_lost_disk_the_cluster_is_founded_again_with_higher_epochs() {
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn a_new_generation_waits_for_the_term_that_the_old_one_really_had() {
     let mut cluster = Cluster::start("8s");
     cluster.require_cgroups();
@@ -286,7 +286,7 @@ fn the_255th_program_of_a_node_is_refused() {
 
 /// Only the child that becomes the program calls `getppid`. While it is delayed, `regent lead` renews the term.
 #[test]
-#[ignore = "needs strace"]
+#[ignore = "needs strace (.ci/run)"]
 fn lead_stands_again_if_the_start_of_its_program_outlasts_a_term() {
     let cluster = Cluster::start("2s");
     let strace = "strace -D -f --seccomp-bpf -e trace=getppid -e inject=getppid:delay_enter=3s";

@@ -127,7 +127,7 @@ impl Trials {
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn two_programs_never_run_at_once() {
     let count = number_in("REGENT_TRIALS", 12);
     let seed = number_in("REGENT_SEED", 0);
@@ -149,7 +149,7 @@ fn two_programs_never_run_at_once() {
 }
 
 #[test]
-#[ignore = "takes minutes, so it runs every night"]
+#[ignore = "takes minutes (.ci/nightly regent-trials)"]
 fn a_majority_returns_after_all_nodes_restart_beside_busy_loops() {
     let mut cluster = Cluster::found_on_disk(Path::new(REGENT), &["--term", "1s"]);
     cluster.serve_all(&[]);

@@ -7,7 +7,7 @@ use std::env;
 use std::path::Path;
 
 #[test]
-#[ignore = "needs REGENT_PREVIOUS"]
+#[ignore = "needs REGENT_PREVIOUS (.ci/before-release regent-upgrade)"]
 fn a_program_runs_on_while_all_services_are_upgraded() {
     let previous = env::var("REGENT_PREVIOUS").expect("REGENT_PREVIOUS is not set");
     let lead_behind = |cluster: &Cluster, binary: &str, message: &str| {
@@ -39,7 +39,7 @@ fn a_program_runs_on_while_all_services_are_upgraded() {
 }
 
 #[test]
-#[ignore = "needs REGENT_PREVIOUS"]
+#[ignore = "needs REGENT_PREVIOUS (.ci/before-release regent-upgrade)"]
 fn nodes_are_replaced_once_all_services_are_upgraded() {
     let previous = env::var("REGENT_PREVIOUS").expect("REGENT_PREVIOUS is not set");
     let mut cluster = Cluster::found_on_disk(Path::new(&previous), &["--term", "1s"]);
@@ -59,7 +59,7 @@ fn nodes_are_replaced_once_all_services_are_upgraded() {
 }
 
 #[test]
-#[ignore = "needs REGENT_PREVIOUS"]
+#[ignore = "needs REGENT_PREVIOUS (.ci/before-release regent-upgrade)"]
 fn an_old_lead_works_on_a_new_disk_once_all_services_are_upgraded() {
     let mut cluster = Cluster::start("2s");
     cluster.join(2, &[]);
@@ -69,7 +69,7 @@ fn an_old_lead_works_on_a_new_disk_once_all_services_are_upgraded() {
 }
 
 #[test]
-#[ignore = "needs REGENT_WITH_MEMBERS"]
+#[ignore = "needs REGENT_WITH_MEMBERS (.ci/before-release regent-upgrade)"]
 fn after_a_change_of_members_a_program_runs_on_while_all_services_are_upgraded() {
     let previous = env::var("REGENT_WITH_MEMBERS").expect("REGENT_WITH_MEMBERS is not set");
     let mut cluster = replace_all_services(Path::new(&previous), true);
@@ -89,14 +89,14 @@ fn after_a_change_of_members_a_program_runs_on_while_all_services_are_upgraded()
 }
 
 #[test]
-#[ignore = "needs REGENT_WITH_COUNTS"]
+#[ignore = "needs REGENT_WITH_COUNTS (.ci/before-release regent-upgrade)"]
 fn files_with_counts_stay_valid_while_all_services_are_upgraded() {
     let previous = env::var("REGENT_WITH_COUNTS").expect("REGENT_WITH_COUNTS is not set");
     replace_all_services(Path::new(&previous), true);
 }
 
 #[test]
-#[ignore = "needs cgroup v2"]
+#[ignore = "needs cgroup v2 (.ci/run)"]
 fn a_program_runs_on_while_all_services_are_restarted() {
     replace_all_services(Path::new(REGENT), false);
 }

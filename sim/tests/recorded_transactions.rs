@@ -38,7 +38,7 @@ fn read_history(path: &Path) -> TransactionHistory {
 }
 
 #[test]
-#[ignore = "needs INTERREGNUM_HISTORIES"]
+#[ignore = "needs INTERREGNUM_HISTORIES (.ci/nightly slow-tests)"]
 fn those_recorded_elsewhere_get_their_verdicts() {
     let named = PathBuf::from(std::env::var_os("INTERREGNUM_HISTORIES").unwrap());
     let folder = named.with_file_name("elle");

@@ -22,7 +22,7 @@ fn scenarios(folder: &Path) -> Vec<(String, String)> {
 }
 
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly slow-system-tests)"]
 fn built_in_systems_conform() {
     let files = scenarios(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios"));
     assert!(files.len() > 100);

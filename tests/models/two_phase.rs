@@ -13,7 +13,7 @@ fn the_number_of_states_is_that_of_tlc_and_stateright() {
 }
 
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly slow-tests)"]
 fn seven_managers_have_as_many_states_as_in_tlc_and_stateright() {
     assert_state_counts(&[(7, 296_448)]);
 }

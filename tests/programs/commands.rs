@@ -52,7 +52,7 @@ pub(super) fn calm() -> Value {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn each_prefix_has_its_time_and_faults_spare_the_memory_of_commands() {
     let folder = Folder::with_commands(
         json!([server("db", "")]),
@@ -290,7 +290,7 @@ fn a_file_can_name_an_upgrade_and_planted_bugs() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_last_command_can_judge_the_history_of_the_workload() {
     let folder = Folder::with_client(SOUND);
     fs::create_dir(folder.0.path().join("c")).unwrap();

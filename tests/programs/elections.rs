@@ -128,7 +128,7 @@ fn with_lock_lost_after(seconds: f64) -> Folder {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_lock_ends_when_its_client_reports_the_loss() {
     let scenario = json!({ "duration": "20s", "workload": { "name": "lock" } });
     with_lock_lost_after(0.8).run_with(3, scenario.clone(), 0);
@@ -139,7 +139,7 @@ fn a_lock_ends_when_its_client_reports_the_loss() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_paused_client_may_report_the_loss_of_its_lock_afterwards() {
     let after_grant = json!({ "seam": "print:granted" });
     let pause =
@@ -155,7 +155,7 @@ fn a_paused_client_may_report_the_loss_of_its_lock_afterwards() {
 
 /// With this seed, the calm phase cuts no further link.
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_healed_server_need_not_serve_while_it_is_cut_off_from_a_possible_leader() {
     let script = r#"$| = 1;
         while (<STDIN>) {

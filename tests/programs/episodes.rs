@@ -36,7 +36,7 @@ fn crash(target: Value, when: Value) -> Value {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_fault_hits_the_node_of_an_event_or_the_node_that_it_has_answered() {
     let folder = payments();
     let charged = json!({ "seam": "print:charged", "reached_by": "all" });
@@ -56,7 +56,7 @@ fn a_fault_hits_the_node_of_an_event_or_the_node_that_it_has_answered() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_fault_waits_for_the_beginning_or_the_end_of_a_command() {
     let folder = payments();
     let time_of = |seam: &str| {
@@ -69,7 +69,7 @@ fn a_fault_waits_for_the_beginning_or_the_end_of_a_command() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_fault_follows_another_one_on_the_same_node() {
     let mut pause = json!({ "at": "0s", "for": "300ms", "pause": { "target": "all" } });
     pause["when"] = json!({ "seam": "print:charged" });
@@ -96,7 +96,7 @@ fn mistakes_in_seams_and_their_targets_are_named() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn the_name_of_a_stopped_node_is_unknown_only_during_the_fault() {
     let watcher = "(while sleep 0.2; do getent hosts db-0 >/dev/null || echo unknown; done) &";
     let watcher = with(server("watcher", watcher), json!({ "never_prints": ["unknown"] }));
@@ -113,7 +113,7 @@ fn the_name_of_a_stopped_node_is_unknown_only_during_the_fault() {
 
 /// The watcher reads `/etc/hosts` only once, and then asks the name server.
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_resolver_that_has_missed_a_name_gets_it_from_the_name_server() {
     let watcher = r#"use IO::Socket::INET; $| = 1; print "ready\n";
         sub ask {
@@ -145,7 +145,7 @@ fn a_resolver_that_has_missed_a_name_gets_it_from_the_name_server() {
 
 /// Each of two threads waits for the other in turn.
 #[test]
-#[ignore = "needs Java, so it runs every night"]
+#[ignore = "needs Java (.ci/nightly slow-tests)"]
 fn threads_of_java_rest_where_they_wait_and_the_places_are_listed() {
     let source = r#"public class Relay { public static void main(String[] arguments) throws Exception {
         var queue = new java.util.concurrent.SynchronousQueue<Integer>();
@@ -193,7 +193,7 @@ fn the_output_says_why_a_second_fault_of_rests_and_a_stale_read_have_no_effect()
 
 /// The server is in danger for 1 ms in 2 s, and prints a hundred other lines in that time.
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn random_faults_find_the_moment_after_a_rare_line() {
     let script = r#"use strict; $| = 1; print "ready\n"; print "broken\n" if -e "moving" && !$ENV{REPAIRS};
         for (my $n = 1; ; $n++) {

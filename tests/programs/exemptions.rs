@@ -36,7 +36,7 @@ fn random_faults_spare_a_kind_but_listed_ones_hit_it() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn random_faults_spare_the_links_of_a_kind() {
     let listener = "exec /usr/bin/python3 -Sc 'import socket
 server = socket.create_server((\"\", 80)); print(\"ready\", flush=True)

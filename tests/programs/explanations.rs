@@ -236,7 +236,7 @@ fn a_hang_begins_at_the_last_success_and_blames_no_later_loss() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_campaign_explains_a_failure_before_it_reduces_it() {
     let db = with(server("db", "echo panic"), json!({ "never_prints": ["^panic"] }));
     let folder = Folder::with_commands(json!([db]), &[]);

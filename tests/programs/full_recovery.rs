@@ -26,7 +26,7 @@ fn with_full_recovery(folder: Folder) -> Folder {
 const RUN: &str = "run power.json --programs p.json --reduction 0%";
 
 #[test]
-#[ignore = "takes minutes, so it runs every night"]
+#[ignore = "takes minutes (.ci/nightly long-tests)"]
 fn a_program_that_is_slow_after_a_restart_fails() {
     let slow = restarted_client(r#"[ -z "$restarted" ] || sleep 0.2"#);
     slow.run(RUN, 0);
@@ -35,7 +35,7 @@ fn a_program_that_is_slow_after_a_restart_fails() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn reads_alone_are_no_service() {
     let refusal =
         r#"*'"add"'*) if [ -n "$restarted" ]; then reply='"type":"error","code":11'; else"#;

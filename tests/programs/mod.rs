@@ -105,7 +105,7 @@ fn a_sound_program_passes_listed_faults() {
 }
 
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly slow-tests)"]
 fn a_sound_program_passes_the_default_faults() {
     let folder = Folder::with_client(SOUND);
     let printed = folder.run("run --programs p.json --workload set --format json", 0);
@@ -113,7 +113,7 @@ fn a_sound_program_passes_the_default_faults() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_loss_is_explained_stored_and_repeated_until_the_program_changes() {
     let folder = Folder::with_client(HASTY);
     let failure =
@@ -135,7 +135,7 @@ fn a_loss_is_explained_stored_and_repeated_until_the_program_changes() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_run_does_not_depend_on_the_folder_of_its_programs() {
     let [one, other] = [(); 2].map(|()| {
         let printed = Folder::with_client(HASTY).run("run power.json --programs p.json", 1);
@@ -146,7 +146,7 @@ fn a_run_does_not_depend_on_the_folder_of_its_programs() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_campaign_stores_a_finding_with_the_logs_and_resumes() {
     let folder = Folder::with_client(HASTY);
     folder.edit("power.json", |scenario| {
@@ -200,7 +200,7 @@ fn a_restarted_server_must_start_again_although_the_clients_are_served() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn clients_need_no_answer_while_a_node_shuts_down() {
     let script = "trap 'sleep 5; exit' TERM; . {here}/client.sh";
     let folder = Folder::with_client(&["sh", "-c", script, "sh", "sync"]);
@@ -328,7 +328,7 @@ fn a_client_that_hangs_is_restarted() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_client_that_cannot_connect_at_first_is_restarted() {
     let error = r#"read line; echo '{"src":"","dest":"c1000","body":{"type":"error","code":13,"in_reply_to":1}}'"#;
     // The server listens on no port.

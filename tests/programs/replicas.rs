@@ -44,7 +44,7 @@ fn the_result_says_so_if_the_final_reads_avoid_a_server() {
 }
 
 #[test]
-#[ignore = "takes minutes, so it runs every night"]
+#[ignore = "takes minutes (.ci/nightly long-tests)"]
 fn random_faults_fail_only_the_replica_that_skips_elements() {
     let run = "run --programs p.json --workload set --format json --seeds";
     replicated_set("skipping", "client").run(&format!("{run} 0..10"), 1);

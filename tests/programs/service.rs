@@ -25,7 +25,7 @@ fn with_set(fields: Value) -> Value {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_cluster_without_failover_fails_if_its_file_says_that_fewer_servers_are_enough() {
     let folder = with_line("getent hosts db-2 >/dev/null || refuses=yes");
     folder.edit("p.json", |file| file["servers"][0]["count"] = 3.into());

@@ -25,7 +25,7 @@ fn crash_at(time: &str) -> Value {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_finding_has_a_plain_name_and_one_with_an_old_name_is_retried() {
     let script =
         format!("if [ -e started ]; then {}; fi; touch started", violate("GET /keys/../.."));
@@ -191,7 +191,7 @@ fn the_story_shows_the_role_of_a_quiet_server_at_once() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn the_final_reads_do_not_wait_for_the_node_of_the_commands() {
     let folder = Folder::with_client(SOUND);
     fs::create_dir(folder.0.path().join("c")).unwrap();

@@ -6,6 +6,7 @@
 
 mod dependencies;
 mod early_returns;
+mod ignored_tests;
 mod imports;
 mod leftovers;
 mod lints;

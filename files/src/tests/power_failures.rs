@@ -118,7 +118,7 @@ fn a_power_failure_leaves_only_what_the_manual_allows() {
 }
 
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly slow-tests)"]
 fn many_more_power_failures_leave_only_what_the_manual_allows() {
     check_power_failures(300..30_000);
 }

@@ -17,7 +17,7 @@ fn random_work_keeps_synced_files_and_brings_no_lost_bytes_back() {
 }
 
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly slow-tests)"]
 fn much_more_random_work_keeps_the_same_promises() {
     check_random_work(15..150);
 }

@@ -77,7 +77,7 @@ fn passed_in_node(module: &str) -> BTreeSet<String> {
 }
 
 #[test]
-#[ignore = "needs Debian's libpython3.11-testsuite, so it runs every night"]
+#[ignore = "needs Debian's libpython3.11-testsuite (.ci/nightly slow-tests)"]
 fn the_tests_of_cpython_that_pass_on_linux_pass_in_a_node() {
     let mut missed = Vec::new();
     let mut count = 0;

@@ -74,7 +74,7 @@ fn random_operations_behave_as_on_linux() {
 }
 
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly slow-tests)"]
 fn many_random_operations_behave_as_on_linux() {
     compare_random_operations(3..150);
 }

@@ -470,7 +470,7 @@ proptest! {
 
     /// A stored file may contain anything.
     #[test]
-    #[ignore = "needs several seconds"]
+    #[ignore = "needs several seconds (.ci/run)"]
     fn any_recording_gives_a_bounded_number_of_steps(
         lines in prop::collection::vec((0..EventKind::ALL.len(), 0..3_u8, 0..60_u64, 0..9_u64, text()), 0..60),
         observed in prop::sample::select(vec![Observed::Violated, Observed::Stalled]),

@@ -70,7 +70,7 @@ fn ends_for_a_fault(errors: &mut BTreeMap<(NodeId, Life), u32>, line: &Line) -> 
 
 /// `INTERREGNUM_SCALE` is the number of seeds, and `REGENT_SEED` the first one, so that a long range can run in parts.
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly regent-simulated)"]
 fn the_promise_holds_under_random_faults() {
     let first = env::var("REGENT_SEED").map_or(0, |text| text.parse().expect("a seed is a number"));
     // With the tolerated error in both directions, the fastest clock gains 1.1 / 0.9 - 1 on the slowest.
@@ -104,7 +104,7 @@ fn with_slow_leader(ppm: i32) -> Simulation<Process> {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn the_worst_tolerated_clocks_keep_programs_apart() {
     let is_second_start = |line: &Line| line.text() == "begins in epoch 2";
     with_slow_leader(TOLERATED_PPM)
@@ -117,7 +117,7 @@ fn the_worst_tolerated_clocks_keep_programs_apart() {
 
 /// The programs overlap in about a third of the seeds.
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly regent-simulated)"]
 fn clocks_with_twice_that_error_let_two_programs_work() {
     with_slow_leader(2 * TOLERATED_PPM).known_failures([ONE_AT_A_TIME.id]).assert_holds(0..6);
 }

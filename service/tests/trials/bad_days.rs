@@ -290,7 +290,7 @@ fn insist(cluster: &Cluster, node: usize, words: &[&str]) -> String {
 
 /// `REGENT_BAD_DAYS` sets the number of trials.
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly regent-bad-days)"]
 fn commands_tell_the_truth_and_an_intact_majority_serves() {
     let count = number_in("REGENT_BAD_DAYS", 24);
     let seed = number_in("REGENT_SEED", 0);

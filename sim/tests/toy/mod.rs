@@ -116,7 +116,7 @@ fn random_faults_reveal_only_the_planted_bug() {
 }
 
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly slow-tests)"]
 fn many_more_random_faults_reveal_only_the_planted_bug() {
     assert_only_the_bug_fails(10..200);
 }

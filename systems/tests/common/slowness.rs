@@ -24,7 +24,7 @@ fn longest_outage_after(outcome: &Outcome, seconds: u64) -> u64 {
 }
 
 #[test]
-#[ignore = "takes minutes, so it runs every night"]
+#[ignore = "takes minutes (.ci/nightly slow-system-tests)"]
 fn every_system_serves_under_slowness_or_names_its_obstacle() {
     let mut systems = Vec::from(
         ["register", "paxos", "disk-paxos"].map(|it| ("election", json!({ "substrate": it }))),
@@ -194,7 +194,7 @@ fn a_coordinator_that_hears_nothing_does_not_starve_a_slow_register() {
 }
 
 #[test]
-#[ignore = "takes seconds, so it runs every night"]
+#[ignore = "takes seconds (.ci/nightly slow-system-tests)"]
 fn eager_candidates_do_not_starve_an_election_on_a_slow_register() {
     let fields = json!({
         "settings": { "substrate": "register", "grant": "1500ms", "check_every": "10ms", "clock_rate_bound_ppm": 100_000 },
@@ -209,7 +209,7 @@ fn eager_candidates_do_not_starve_an_election_on_a_slow_register() {
 }
 
 #[test]
-#[ignore = "takes seconds, so it runs every night"]
+#[ignore = "takes seconds (.ci/nightly slow-system-tests)"]
 fn clients_spread_out_although_their_requests_are_aborted_in_time() {
     let swarm = from_file(include_str!("../../../scenarios/register/swarm.json"));
     // These seeds draw one block, and disks that stay 130 and 170 ms slower.
@@ -221,7 +221,7 @@ fn clients_spread_out_although_their_requests_are_aborted_in_time() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn an_instance_does_not_sleep_on_after_the_disks_are_fast_again() {
     // With this seed, one instance gives way while its processor has a long timeout, and later instances make that shrink.
     let swarm = from_file(include_str!("../../../scenarios/disk-paxos/swarm.json"));
@@ -230,7 +230,7 @@ fn an_instance_does_not_sleep_on_after_the_disks_are_fast_again() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn instances_with_long_timeouts_do_not_duel_on_slow_disks() {
     // With this seed, earlier faults have made the timeouts of an instance so long that no answer of the slow disks is late.
     let swarm = from_file(include_str!("../../../scenarios/disk-paxos/swarm.json"));
@@ -239,7 +239,7 @@ fn instances_with_long_timeouts_do_not_duel_on_slow_disks() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_former_leader_learns_of_new_periods_during_a_long_backoff() {
     let swarm = from_file(include_str!("../../../scenarios/election/swarm-disk-paxos.json"));
     let (_, judgement) = judged(&swarm, 0x7d7_bfb7_5eeb_4d1a);
@@ -247,7 +247,7 @@ fn a_former_leader_learns_of_new_periods_during_a_long_backoff() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn two_spares_with_broken_disks_do_not_take_turns() {
     let swarm = from_file(include_str!("../../../scenarios/recovery/swarm.json"));
     let (_, judgement) = judged(&swarm, 0xf65d_0125_c2f3_94a0);
@@ -255,7 +255,7 @@ fn two_spares_with_broken_disks_do_not_take_turns() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn the_grown_timeout_of_a_client_is_no_damage_of_the_cluster() {
     // With this seed, the only client still waits for a crashed node when the cluster must be as good as a fresh one.
     let swarm = from_file(include_str!("../../../scenarios/paxos/swarm.json"));

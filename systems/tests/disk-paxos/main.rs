@@ -44,7 +44,7 @@ fn reductions_do_not_change_decisions() {
 }
 
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly slow-system-tests)"]
 fn reductions_do_not_change_the_decisions_of_two_processors() {
     let [_, single @ ..] = Reductions::FOR_COMPARISON;
     assert_same_decisions(2, 0, &single);

@@ -34,7 +34,7 @@ fn clients_that_rarely_or_never_propose_fail_no_run() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_backoff_is_named_if_it_is_shorter_than_half_a_ballot() {
     for (wait, works) in [("1ms", false), ("26ms", true)] {
         let settings = json!({ "disks": 1, "backoff": { "min": wait, "max": wait } });

@@ -25,7 +25,7 @@ fn assert_too_short(fields: Value, setting: &str, longer_value: &str) {
 }
 
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly slow-system-tests)"]
 fn a_period_must_outlast_its_decision() {
     let on_network = |min, mean| {
         json!({

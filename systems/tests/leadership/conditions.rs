@@ -38,7 +38,7 @@ fn requests_leave_room_for_renewals_in_a_window_of_one() {
 }
 
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly slow-system-tests)"]
 fn the_requests_of_many_users_leave_room_for_renewals_in_a_window_of_one() {
     assert_no_session_expires_behind_requests(30, 20);
 }
@@ -61,7 +61,7 @@ fn assert_no_session_expires_behind_requests(roles: u32, users: u32) {
 }
 
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly slow-system-tests)"]
 fn a_request_may_wait_for_the_log_to_repeat_a_lost_message() {
     let fields = json!({
         "cluster": { "nodes": 3 },
@@ -105,7 +105,7 @@ fn no_answer_is_due_without_users_or_to_users_that_give_up() {
 }
 
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly slow-system-tests)"]
 fn every_role_gets_a_leader_although_the_log_is_slower_than_its_users() {
     let fields = json!({
         "settings": { "log": { "window": 1 } },
@@ -148,7 +148,7 @@ fn a_client_that_yields_between_two_status_messages_makes_a_new_request() {
 /// Node 1 proposes to move its role home, and then becomes the leader of the log. A forwarded copy of the proposal reaches
 /// it just after a restart, and after more epochs than V4 remembers.
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_late_copy_of_a_move_home_is_not_a_new_proposal() {
     let hold = |at, extra| {
         let only = json!({ "class": "propose" });

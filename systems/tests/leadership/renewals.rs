@@ -39,13 +39,13 @@ fn renewal_count(roles: u32) -> usize {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn renewals_do_not_grow_with_the_number_of_roles() {
     assert_same_renewals(&[10, 100]);
 }
 
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly slow-system-tests)"]
 fn a_thousand_roles_need_no_more_renewals() {
     assert_same_renewals(&[10, 100, 1_000]);
 }

@@ -206,13 +206,13 @@ impl Model for TableModel {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn no_order_of_two_epochs_gives_a_role_two_leaders() {
     search_sound_table(Epoch(2));
 }
 
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly slow-system-tests)"]
 fn no_order_of_more_changes_gives_a_role_two_leaders() {
     search_sound_table(Epoch(3));
 }
@@ -227,7 +227,7 @@ fn search_sound_table(max_epoch: Epoch) {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn searches_find_missing_comparisons() {
     for (bug, epochs) in
         [("expires-without-compare", 2), ("new-session-frees-roles", 2), ("leave-without-epoch", 3)]

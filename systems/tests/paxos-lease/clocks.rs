@@ -108,7 +108,7 @@ fn a_search_without_time_refuses_a_machine_that_reads_a_clock() {
 }
 
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly slow-system-tests)"]
 fn one_node_holds_the_lease_in_every_order_of_events() {
     let bounds = SearchBounds { time: time(1, 0, None), ..TWO_REQUESTS };
     assert_search_finds(3, "accept-ignores-promise", "L2", ticks(2), bounds);
@@ -116,14 +116,14 @@ fn one_node_holds_the_lease_in_every_order_of_events() {
 
 /// With an odd number of nodes, half of them rounded up is already a majority, so the bug has no effect.
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn half_of_four_nodes_are_no_majority() {
     let bounds = SearchBounds { time: time(1, 0, Some(0)), unsteady: None, ..TWO_REQUESTS };
     assert_search_finds(4, "minority-quorum", "L2", ticks(2), bounds);
 }
 
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly slow-system-tests)"]
 fn a_holder_with_a_slow_clock_needs_a_margin() {
     let terms = Terms { grant: Span::nanos(5), rate: Ppm(250_000) };
     let bounds = SearchBounds { time: time(4, 250_000, None), ..TWO_REQUESTS };
@@ -131,7 +131,7 @@ fn a_holder_with_a_slow_clock_needs_a_margin() {
 }
 
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly slow-system-tests)"]
 fn a_restarted_acceptor_is_silent_for_exactly_the_required_time() {
     let bounds = SearchBounds { time: time(1, 0, Some(3)), crashes: 1, ..TWO_REQUESTS };
     assert_search_finds(3, "silence-a-tick-short", "L3", ticks(2), bounds);

@@ -151,7 +151,7 @@ fn runs(restarts: bool, node_faults: &[&str]) -> impl Iterator<Item = Outcome> {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn moot_messages_have_no_effect() {
     for (restarts, node_faults) in [(false, &["pause"][..]), (true, &["crash", "power-loss"])] {
         let mut exercised = 0;

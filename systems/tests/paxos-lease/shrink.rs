@@ -11,13 +11,13 @@ use serde_json::json;
 
 /// This bug violates L2 in two ways. A shrunk run must fail in the same way as the original.
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_shrunk_run_fails_in_the_same_way() {
     assert_eq!(shrink_failures(1).len(), 1);
 }
 
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly slow-system-tests)"]
 fn different_failures_stay_different_when_they_are_shrunk() {
     let mut signatures = shrink_failures(12);
     signatures.sort();

@@ -9,7 +9,7 @@ const MIXED: &str = include_str!("../../../scenarios/paxos-lease/kubernetes-4767
 const ROLLING: &str = include_str!("../../../scenarios/paxos-lease/rolling-change.json");
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_lease_is_safe_while_terms_differ() {
     for text in [MIXED, ROLLING] {
         let differ = from_file(text);

@@ -47,7 +47,7 @@ fn no_wall_clock_is_read() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_bug_that_is_not_planted_survives_or_never_deviated() {
     let registry = registry();
     let forges = "paxos/host-forges-facts";

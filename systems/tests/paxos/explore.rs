@@ -170,7 +170,7 @@ fn times_exercised(result: &SearchReport, property: &str) -> u64 {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn exercised_properties_do_not_depend_on_threads() {
     for (nodes, bounds) in SMALL {
         let scenario = scenario(nodes);

@@ -124,7 +124,7 @@ fn stale_reads_of_a_suspended_leader_are_expected_and_found() {
 
 /// A node that needs time for each message is slower the more clients there are. Its heartbeats wait, too.
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn load_from_clients_slows_a_node() {
     let leader_changes = |clients: u32, per_message: &Value| {
         let slow = json!({ "target": "leader", "times": 2 });

@@ -55,7 +55,7 @@ impl Check<Process> for HolderCheck {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_lease_holder_has_applied_every_known_entry() {
     let system = with_only_check(PaxosSystem, || HolderCheck {
         highest_applied: LogSlot::ZERO,

@@ -48,7 +48,7 @@ fn a_spent_budget_makes_a_run_inconclusive() {
 }
 
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly slow-system-tests)"]
 fn fifty_clients_on_two_keys_are_judged() {
     let load = json!({ "clients": 50, "keys": 2, "pause": "5ms" });
     let crowd = with(&random_faults(3), "workload", load);

@@ -127,7 +127,7 @@ fn a_reduced_failure_has_only_the_spares_that_it_adds() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn an_unreadable_first_era_record_does_no_harm() {
     let planted =
         from_file(include_str!("../../../scenarios/audit/paxos/unreadable-era-copy-stays.json"));

@@ -30,7 +30,7 @@ fn record(subject: &dyn AnySystem, mutant: &str) -> FailureRecording {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn each_line_follows_from_its_cause() {
     let subject = interregnum_paxos::register();
     let recording = record(&*subject, "paxos/minority-quorum");
@@ -64,7 +64,7 @@ fn each_line_follows_from_its_cause() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn the_neighbour_is_the_same_run_until_the_bug_first_matters() {
     let subject = interregnum_paxos::register();
     let neighbour = record(&*subject, "paxos/votes-by-message").neighbour.expect("the twin holds");
@@ -104,7 +104,7 @@ impl Monitor for CancelledAfter {
 /// The trace of the run is kept. The recording does not claim that no similar run held, because the search was not
 /// finished.
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_cancelled_recording_says_so() {
     let subject = interregnum_paxos::register();
     let (scenario, failed) = find_failure(&*subject, "paxos/votes-by-message");

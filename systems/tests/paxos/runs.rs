@@ -162,7 +162,7 @@ fn extreme_workloads_are_served() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn random_faults_reach_the_rare_branches() {
     let swarm = prepare(&from_file(include_str!("../../../scenarios/paxos/swarm.json")));
     let mut unreached = vec![

@@ -90,7 +90,7 @@ fn a_plan_written_out_excuses_the_same_properties() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_failing_run_is_shrunk_to_a_file_that_still_fails() {
     let mut scenario = scenario_with_bug();
     scenario["cluster"]["nodes"] = json!(5);
@@ -165,7 +165,7 @@ fn a_cancelled_reduction_says_so_and_has_no_fault_after_the_failure() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_stall_is_shortened() {
     let mut scenario: Value = serde_json::from_str(include_str!(
         "../../../scenarios/audit/paxos/host-fires-timers-early.json"
@@ -186,7 +186,7 @@ fn a_stall_is_shortened() {
 /// This failure depends on which nodes the calm phase does not heal. The shrunk file must name them and give the same
 /// run.
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_stall_in_the_calm_phase_names_the_healed_nodes() {
     let json = include_str!("../../../scenarios/audit/paxos/never-abdicates.json");
     let scenario = load(json);

@@ -130,7 +130,7 @@ fn claim_3_the_programs_train_a_model_together() {
 }
 
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly slow-system-tests)"]
 fn claim_3_an_hour_of_faults_changes_no_bit_of_the_weights() {
     let text = include_str!("../../../tests/long/hour-of-training.json");
     let mut job = from_file(text);
@@ -143,7 +143,7 @@ fn claim_3_an_hour_of_faults_changes_no_bit_of_the_weights() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn rollbacks_without_a_mark_are_counted() {
     let crash = |second| {
         let target = json!({ "node": 1, "part": "program" });

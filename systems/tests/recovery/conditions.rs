@@ -9,7 +9,7 @@ fn job(nodes: u8, fields: &Value) -> Value {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn lasting_loss_explains_accusations() {
     let lossy = job(5, &json!({ "network": { "loss": "20%" }, "duration": "30s" }));
     let accusations = (0..3).map(|seed| property(&held(&lossy, seed), "FS16").exercised);
@@ -54,7 +54,7 @@ fn results_reach_a_log_with_a_window_of_one() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn steps_may_wait_for_slow_links_and_disks() {
     let slow_links = json!({
         "settings": { "beat": "100ms", "task": 1000 },
@@ -90,7 +90,7 @@ fn no_result_is_due_without_clients() {
 
 /// The checks keep fewer steps and states than this job computes.
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_long_job_can_still_go_back_to_its_start() {
     let bad_sector = json!({ "target": "all", "records": "checkpoint" });
     let crash = json!({ "target": { "node": 0, "part": "program" } });

@@ -401,7 +401,7 @@ fn former_directors_form_no_epochs() {
 
 /// An epoch saves a state, but the next epoch lacks a part of it and goes on from an earlier state.
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly slow-system-tests)"]
 fn abandoned_work_stays_abandoned() {
     let job = Job {
         nodes: 5,
@@ -429,7 +429,7 @@ fn a_stable_state_is_not_abandoned() {
 }
 
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly slow-system-tests)"]
 fn a_stable_state_outlasts_a_third_epoch_and_a_shrinking_job() {
     assert_sound(&FOUR_NODES);
     assert_sound(&Job { shrinks: true, epoch_limit: 2, ..FOUR_NODES });

@@ -53,7 +53,7 @@ fn a_crashed_proxy_of_a_spare_costs_nothing() {
 
 /// n0 rightly accuses n1, which has crashed. This must not count against n0 when its own program crashes later.
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_node_that_crashes_once_keeps_its_rank() {
     let crash = |at, for_, target| json!({ "at": at, "for": for_, "crash": { "target": target } });
     let program = json!({ "node": 0, "part": "program" });
@@ -71,7 +71,7 @@ fn a_node_that_crashes_once_keeps_its_rank() {
 /// The service of a node is down, so the other nodes consider the node dead and stop. The node's proxy goes on alone
 /// and rightly accuses them.
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_stopped_node_may_be_accused() {
     for kind in ["crash", "pause"] {
         let target = json!({ "target": { "node": 2, "part": "manager" } });
@@ -207,7 +207,7 @@ fn an_accusation_may_be_passed_on_late() {
 
 /// Node 1 is cut off, accuses the others and is paused. It repeats the accusation after more epochs than FS16 remembers.
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn an_accusation_may_be_repeated_hundreds_of_epochs_later() {
     let cut_off = json!({ "target": { "node": 1 }, "ratio": "100%" });
     let beats = json!({ "class": "beat", "peer": { "nodes": [2] } });

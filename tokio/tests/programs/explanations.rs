@@ -168,7 +168,7 @@ async fn warns(node: Node<Seen>) {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_warning_that_passing_runs_lack_is_among_the_steps() {
     let crash = Fault::crash(Target::Random(1)).at(Span::millis(10)).lasting(Span::millis(1));
     let message =
@@ -216,7 +216,7 @@ fn needs_many_restarts() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn the_failure_is_printed_at_once_and_ctrl_c_keeps_the_best_result() {
     let mut command = Command::new(std::env::current_exe().unwrap());
     command.arg("needs_many_restarts");

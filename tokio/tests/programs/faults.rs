@@ -153,7 +153,7 @@ fn old_bytes_can_go_out_on_a_new_connection() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_synced_change_outlasts_faults_of_the_disk() {
     static COUNT: Mailbox<(), usize> = Mailbox::new("count");
     let main = async |node: Node<Seen>| -> () {
@@ -265,7 +265,7 @@ fn probe_each_second(stream: &TcpStream) {
 }
 
 #[test]
-#[ignore = "needs root"]
+#[ignore = "needs root (.ci/run)"]
 fn unanswered_keepalive_does_not_slow_the_repetition_of_data() {
     with_silent_peer(500..3500, "true", async |mut stream| {
         probe_each_second(&stream);
@@ -276,7 +276,7 @@ fn unanswered_keepalive_does_not_slow_the_repetition_of_data() {
 }
 
 #[test]
-#[ignore = "needs root"]
+#[ignore = "needs root (.ci/run)"]
 fn the_user_timeout_replaces_the_count_of_keepalive() {
     with_silent_peer(500..9000, "Ok(Err(TimedOut))", async |mut stream| {
         probe_each_second(&stream);
@@ -314,7 +314,7 @@ fn after_a_crash_a_stream_ends_after_its_bytes_unless_some_are_unread() {
 }
 
 #[test]
-#[ignore = "needs root"]
+#[ignore = "needs root (.ci/run)"]
 fn real_linux_repeats_the_end_of_a_stream() {
     let real = really(async {
         let (mut client, server) = pair().await;

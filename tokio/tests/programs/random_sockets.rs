@@ -530,7 +530,7 @@ fn random_calls_have_the_results_of_linux() {
 }
 
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly slow-tests)"]
 fn many_more_random_calls_have_the_results_of_linux() {
     compare_cases(100..1500);
 }

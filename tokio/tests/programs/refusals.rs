@@ -31,7 +31,7 @@ fn nothing_reaches_the_real_computer() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn nothing_waits_in_real_time() {
     refused("tokio::time::sleep", async || std::thread::sleep(Duration::MAX));
     refused("tokio::time::sleep", async || {

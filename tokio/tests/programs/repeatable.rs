@@ -69,7 +69,7 @@ fn steps_show_logs_and_the_first_difference() {
 }
 
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly slow-tests)"]
 fn many_runs_leak_nothing() {
     // Other tests of this process have threads, too.
     if std::env::var("ALONE").is_err() {

@@ -28,7 +28,7 @@ fn spin_until(flag: &AtomicBool) {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn the_wait_for_slow_steps_of_another_run_does_not_count_as_a_step() {
     with_short_limit("slow_steps_of_another_run", "1 passed", wait_beside_slow_run);
 }
@@ -68,7 +68,7 @@ fn wait_beside_slow_run() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn the_wait_for_a_free_core_does_not_count_as_a_step() {
     with_short_limit("wait_for_a_free_core", "1 passed", step_on_crowded_core);
 }
@@ -99,7 +99,7 @@ fn step_on_crowded_core() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_deadlock_reaches_the_limit_without_using_a_core() {
     static LOCK: Mutex<()> = Mutex::new(());
     with_short_limit("deadlock_reaches_the_limit", "a task of n0 has not yielded", || {
@@ -110,7 +110,7 @@ fn a_deadlock_reaches_the_limit_without_using_a_core() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn no_run_waits_for_an_abandoned_destructor() {
     with_short_limit(
         "waits_for_an_abandoned_destructor",

@@ -77,7 +77,7 @@ fn faults() -> Value {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_sound_set_passes_even_if_its_reads_lag() {
     for variant in [Variant::Sound, Variant::Lagging] {
         assert_held(&run(variant, &scenario("set", &faults()), 10), &["W9", "W10", "W11"]);
@@ -85,7 +85,7 @@ fn a_sound_set_passes_even_if_its_reads_lag() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_run_that_passes_ends_soon_after_the_faults() {
     for workload in ["set", "lock"] {
         let short_lease = json!({ "workload": { "name": workload, "lease": "1s" } });

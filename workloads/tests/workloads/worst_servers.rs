@@ -40,7 +40,7 @@ fn a_sound_store_passes_without_a_caveat() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn all_final_reads_must_become_complete_and_stay_so() {
     for (workload, property) in [("set", "W11"), ("broadcast", "W7")] {
         let scenario = without_faults(workload);

@@ -24,14 +24,14 @@ fn simulation(program: Program) -> Simulation<Process> {
 }
 
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly slow-tests)"]
 fn default_faults_find_the_mistakes_of_an_engine() {
     let mistakes = ["no-sync", "wrong-file", "rename-before-sync", "unsynced-recovery"];
     simulation(with_mistakes(&mistakes)).assert_holds_for(TIME);
 }
 
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly slow-tests)"]
 fn errors_find_a_second_sync_of_an_engine() {
     simulation(with_mistakes(&["second-sync"])).further_faults(ERRORS).assert_holds_for(TIME);
 }
@@ -54,7 +54,7 @@ fn the_level_linux_accepts_that_an_engine_does_not_sync_its_folder() {
 }
 
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly slow-tests)"]
 fn a_sound_engine_survives_default_faults() {
     for level in LEVELS {
         simulation(level(engine())).assert_holds(0..100);
@@ -62,7 +62,7 @@ fn a_sound_engine_survives_default_faults() {
 }
 
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly slow-tests)"]
 fn a_sound_engine_survives_errors() {
     for level in LEVELS {
         simulation(level(engine())).further_faults(ERRORS).assert_holds(0..100);

@@ -14,14 +14,14 @@ fn a_sparse_file_of_64_gibibytes_survives_a_power_failure() {
 }
 
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly slow-tests)"]
 fn a_disk_is_full_after_a_gibibyte() {
     let lines = lines_of(alone(probe("files-too-much")), 0);
     assert_eq!(Vec::from_iter(lines.iter().map(Line::text)), ["1073741824", "-28"]);
 }
 
 #[test]
-#[ignore = "takes a minute, so it runs every night"]
+#[ignore = "takes a minute (.ci/nightly slow-tests)"]
 fn a_disk_is_full_after_100_000_files() {
     let lines = lines_of(alone(probe("files-too-many")), 0);
     let numbers = Vec::from_iter(lines.iter().map(|line| line.text().parse::<i32>().unwrap()));

@@ -49,7 +49,7 @@ pub(super) fn register_test(server: Program) -> Test {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_server_without_syncs_is_caught_and_its_sound_twin_passes() {
     let server = server().planted_bug("never-syncs", server().arg("never-syncs"));
     register_test(server)
@@ -70,7 +70,7 @@ fn a_planted_bug_that_changes_nothing_is_not_caught() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_lost_write_is_explained_with_the_lines_of_the_server() {
     let test = register_test(server().arg("never-syncs"))
         .faults([

@@ -75,7 +75,7 @@ fn a_cycle_of_mutexes_fails_the_run_unless_a_wait_has_a_timeout() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn the_number_of_threads_does_not_change_a_reduction_and_it_never_grows() {
     let script = "echo >> lives; if [ $(wc -l < lives) = 3 ]; then echo third; fi; sleep 100";
     let mut scenario = None;
@@ -108,7 +108,7 @@ fn a_long_line_is_short_in_the_steps_and_whole_on_the_page() {
 }
 
 #[test]
-#[ignore = "takes half a minute, so it runs every night"]
+#[ignore = "takes half a minute (.ci/nightly slow-tests)"]
 fn turning_points_long_before_the_failure_are_steps() {
     let script = "mkdir first && sleep 1000; sleep 1; echo leads
         for _ in $(seq 60); do sleep 0.1; seq 1000; done; exit 1";

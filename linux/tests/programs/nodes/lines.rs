@@ -71,7 +71,7 @@ fn odd_text_reaches_properties_whole_and_never_controls_the_terminal() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn printing_without_end_meets_a_limit() {
     for text in ["\n", "no end of a line"] {
         let test = prepared(without_faults(probe("node_prints_without_end").arg(text)));

@@ -66,7 +66,7 @@ fn a_server_that_can_never_start_again_fails_and_its_sound_twin_passes() {
 }
 
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly slow-tests)"]
 fn a_server_that_syncs_its_id_starts_again_in_200_seeds() {
     assert_sound_server_passes(0..200);
 }
@@ -126,7 +126,7 @@ fn a_server_with_damaged_data_may_refuse_to_start() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_torn_sector_is_an_excuse_only_if_it_had_synced_data() {
     for (sector, is_excuse) in [(0, true), (1, false)] {
         let first = steps(&format!("open f; write a; sync; pwrite {sector} bb; say ready"));

@@ -18,7 +18,7 @@ fn with_rests(variant: &str) -> Simulation<Process> {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_rest_opens_a_gap_between_two_locks_and_is_a_step_of_the_failure() {
     let message = panic_of(|| with_rests("lock").assert_holds(SEEDS));
     assert_contains(&message, &["tickets differ", "the thread `seller` rest for", "take_with_gap"]);
@@ -30,19 +30,19 @@ fn a_rest_opens_a_gap_before_an_atomic_instruction() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_sound_program_survives_rests() {
     with_rests("sound").assert_holds(SEEDS);
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_program_that_copies_its_code_survives_rests() {
     with_rests("copy").assert_holds(0..8);
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn rests_come_with_pauses_and_only_they_open_the_gap() {
     let pauses = || tickets("lock").random_faults([ChaosKind::Pause]);
     assert_contains(&panic_of(|| pauses().assert_holds(SEEDS)), &["thread rests on"]);

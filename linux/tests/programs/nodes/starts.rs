@@ -19,7 +19,7 @@ fn a_slow_start_needs_a_higher_limit() {
 }
 
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_failed_restart_does_not_blame_what_the_first_start_has_lacked_too() {
     let script = "cat /sys/class/net/eth0/speed; mkdir once || exit; echo ready; sleep 1000";
     let test = Process::nodes(1, shell(script).ready_when_prints("^ready"));
@@ -59,7 +59,7 @@ const SANITIZED: &str = "
 ";
 
 #[test]
-#[ignore = "needs the sanitizers of the C compiler, so it runs every night"]
+#[ignore = "needs the sanitizers of the C compiler (.ci/nightly slow-tests)"]
 fn a_report_of_a_sanitizer_fails_the_run_even_if_the_program_may_exit() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("main.c"), SANITIZED).unwrap();

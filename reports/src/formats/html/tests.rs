@@ -200,7 +200,7 @@ fn text_of_an_audit_is_escaped() {
 /// Scenarios beyond the limit have no section. No link may lead to them, and every stored trace must be named by a
 /// page.
 #[test]
-#[ignore = "needs several seconds"]
+#[ignore = "needs several seconds (.ci/run)"]
 fn no_link_is_broken() {
     let outcome = test_data::outcome(1, Observed::Violated, 1);
     let mut summary = test_data::summary("t", 1, &[outcome]);

@@ -537,7 +537,7 @@ fn fifty_concurrent_processes_can_be_judged() {
 }
 
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly slow-tests)"]
 fn more_histories_of_fifty_processes_can_be_judged() {
     judge_crowded_histories(1..4);
 }

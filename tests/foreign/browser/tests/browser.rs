@@ -53,7 +53,7 @@ fn all_reports() -> Vec<(Option<TempDir>, PathBuf)> {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "needs Chromium (.ci/nightly foreign-crates)"]
 fn a_report_asks_for_nothing_and_is_seen_in_every_light() {
     let chromium = Chromium::start();
     let reports = all_reports();
@@ -85,7 +85,7 @@ fn a_report_asks_for_nothing_and_is_seen_in_every_light() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "needs Chromium (.ci/nightly foreign-crates)"]
 fn those_who_do_not_see_are_told() {
     let chromium = Chromium::start();
     let (_folder, file) = report();
@@ -108,7 +108,7 @@ fn those_who_do_not_see_are_told() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "needs Chromium (.ci/nightly foreign-crates)"]
 fn the_address_of_an_event_opens_the_recording_with_and_without_scripts() {
     let chromium = Chromium::start();
     let (_folder, file) = report_of(&["run", PLANTED], Exit::Passed);
@@ -130,7 +130,7 @@ fn is_on_screen(page: &Page, selector: &str) -> bool {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "needs Chromium (.ci/nightly foreign-crates)"]
 fn the_first_screen_explains_a_random_failure() {
     let chromium = Chromium::start();
     let file = format!("{ROOT}/docs/examples/random-failure.json");
@@ -144,7 +144,7 @@ fn the_first_screen_explains_a_random_failure() {
 const SCREEN: View = View { scheme: Scheme::Light, scripts: true, width: 1200, height: 800 };
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "needs Chromium (.ci/nightly foreign-crates)"]
 fn the_first_invariant_of_a_run_is_within_two_screens() {
     let chromium = Chromium::start();
     let failure = format!("{ROOT}/docs/examples/random-failure.json");
@@ -167,7 +167,7 @@ fn the_first_invariant_of_a_run_is_within_two_screens() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "needs Chromium (.ci/nightly foreign-crates)"]
 fn the_page_of_a_suite_has_at_most_eight_screens() {
     let chromium = Chromium::start();
     // Only the nightly checks name the report of all scenarios, because it takes a minute.
@@ -180,7 +180,7 @@ fn the_page_of_a_suite_has_at_most_eight_screens() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "needs Chromium (.ci/nightly foreign-crates)"]
 fn rows_can_be_filtered_and_sorted() {
     let chromium = Chromium::start();
     let (_folder, file) = report_of(&["run", "recovery/worker-falls.json"], Exit::Passed);
@@ -210,7 +210,7 @@ fn rows_can_be_filtered_and_sorted() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "needs Chromium (.ci/nightly foreign-crates)"]
 fn the_command_line_can_be_copied() {
     let chromium = Chromium::start();
     let (_folder, file) = report_of(&["run", PLANTED], Exit::Passed);
@@ -231,7 +231,7 @@ fn the_command_line_can_be_copied() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "needs Chromium (.ci/nightly foreign-crates)"]
 fn hostile_words_stay_words() {
     let chromium = Chromium::start();
     let folder = tempfile::tempdir().unwrap();

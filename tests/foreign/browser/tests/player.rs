@@ -35,7 +35,7 @@ fn play_until(page: &Page, words: &str) {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "needs Chromium (.ci/nightly foreign-crates)"]
 fn a_failover_can_be_played() {
     let chromium = Chromium::start();
     let (_out, page) = open(&chromium, "leadership/failover.json", View::default());
@@ -49,7 +49,7 @@ fn a_failover_can_be_played() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "needs Chromium (.ci/nightly foreign-crates)"]
 fn a_rollback_can_be_played_on_a_narrow_screen() {
     let chromium = Chromium::start();
     let view = View { width: 420, ..View::default() };
@@ -72,7 +72,7 @@ fn a_rollback_can_be_played_on_a_narrow_screen() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "needs Chromium (.ci/nightly foreign-crates)"]
 fn a_failure_opens_at_its_planted_bug_without_scripts() {
     let chromium = Chromium::start();
     let view = View { scripts: false, ..View::default() };

@@ -67,7 +67,7 @@ fn assert_labels_are_readable(chromium: &Chromium, report: &TempDir) {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "needs Chromium (.ci/nightly foreign-crates)"]
 fn the_largest_runs_are_whole_and_readable() {
     let chromium = Chromium::start();
     // These have the most events on their time line, the longest time, and curves with marks.
@@ -81,7 +81,7 @@ fn the_largest_runs_are_whole_and_readable() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "needs Chromium (.ci/nightly foreign-crates)"]
 fn a_time_line_of_128_nodes_is_readable() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("large.json");
@@ -100,7 +100,7 @@ fn a_time_line_of_128_nodes_is_readable() {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "needs Chromium (.ci/nightly foreign-crates)"]
 fn the_reader_can_zoom_in_and_needs_no_script() {
     const WHOLE: &str = "0ns 1s 2s 3s 4s 5s 6s";
     let chromium = Chromium::start();

@@ -20,7 +20,7 @@ fn those_made_by_hand_are_judged_rightly() {
 }
 
 #[test]
-#[ignore = "needs INTERREGNUM_HISTORIES"]
+#[ignore = "needs INTERREGNUM_HISTORIES (.ci/nightly foreign-crates)"]
 fn those_recorded_elsewhere_are_judged_rightly() {
     let folder =
         std::env::var_os("INTERREGNUM_HISTORIES").expect("INTERREGNUM_HISTORIES is not set");

@@ -198,7 +198,7 @@ fn unanswered_operations_are_judged_as_by_all_permutations() {
 }
 
 #[test]
-#[ignore = "is slow, so it runs every night"]
+#[ignore = "is slow (.ci/nightly slow-tests)"]
 fn unanswered_operations_are_judged_as_by_the_plain_search() {
     assert_verdicts(SEEDS, 30, |history| {
         run_checker_for(WithoutHints, history, BUDGETS[2]).verdict()

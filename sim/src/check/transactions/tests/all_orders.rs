@@ -123,7 +123,7 @@ fn the_checker_agrees_with_the_search() {
 }
 
 #[test]
-#[ignore = "takes half a minute, so it runs every night"]
+#[ignore = "takes half a minute (.ci/nightly slow-tests)"]
 fn the_checker_agrees_with_the_search_on_many_histories() {
     compare(3_000);
 }

@@ -116,7 +116,7 @@ fn a_failover_loses_acknowledged_writes() {
 }
 
 #[test]
-#[ignore = "needs a quarter of an hour"]
+#[ignore = "needs a quarter of an hour (.ci/nightly foreign-reduction)"]
 fn the_loss_of_writes_is_reduced_to_a_few_faults() {
     let failure = failure_of(with_failovers(), 0..200);
     assert!(failure.contains("`no acknowledged write is lost`"));
