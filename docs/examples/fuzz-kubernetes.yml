@@ -24,7 +24,7 @@ spec:
       completionMode: Indexed
       completions: 20
       parallelism: 20
-      # A pod that was killed is replaced, and the new one continues its part.
+      # A pod that was killed is replaced, and the new one continues its shard.
       backoffLimitPerIndex: 5
       podFailurePolicy:
         rules:
@@ -33,7 +33,7 @@ spec:
             onPodConditions:
               - type: DisruptionTarget
                 status: "True"
-          # The part is complete and has found a bug, so there is nothing to repeat.
+          # The shard is complete and has found a bug, so there is nothing to repeat.
           - action: FailIndex
             onExitCodes:
               operator: In
@@ -50,7 +50,7 @@ spec:
               args:
                 - |
                   exec interregnum fuzz "$SCENARIOS" --for "$FOR" --seed "${JOB##*-}" \
-                      --shard auto/20 --out "parts/$JOB_COMPLETION_INDEX" --resume
+                      --shard auto/20 --out "shards/$JOB_COMPLETION_INDEX" --resume
               env:
                 - name: SCENARIOS
                   value: /scenarios
@@ -92,7 +92,7 @@ spec:
               command: [sh, -c]
               args:
                 - |
-                  exec interregnum report parts/* --out report
+                  exec interregnum report shards/* --out report
               volumeMounts:
                 - name: campaign
                   mountPath: /campaign

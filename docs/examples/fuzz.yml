@@ -29,7 +29,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [0, 1, 2, 3]
+        shard: [0, 1, 2, 3]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
@@ -39,20 +39,20 @@ jobs:
       - uses: actions/cache/restore@v6
         with:
           path: fuzz
-          key: fuzz-${{ matrix.part }}-${{ github.run_id }}
-          restore-keys: fuzz-${{ matrix.part }}-
+          key: fuzz-${{ matrix.shard }}-${{ github.run_id }}
+          restore-keys: fuzz-${{ matrix.shard }}-
       - name: fuzz
         run: |
-          interregnum fuzz "$SCENARIOS" --for "$FOR" --seed "$GITHUB_RUN_ID" --shard ${{ matrix.part }}/4 --out fuzz
+          interregnum fuzz "$SCENARIOS" --for "$FOR" --seed "$GITHUB_RUN_ID" --shard ${{ matrix.shard }}/4 --out fuzz
       - uses: actions/cache/save@v6
         if: always()
         with:
           path: fuzz
-          key: fuzz-${{ matrix.part }}-${{ github.run_id }}-${{ github.run_attempt }}
+          key: fuzz-${{ matrix.shard }}-${{ github.run_id }}-${{ github.run_attempt }}
       - uses: actions/upload-artifact@v7
         if: always()
         with:
-          name: fuzz-${{ matrix.part }}
+          name: fuzz-${{ matrix.shard }}
           path: fuzz
           include-hidden-files: true
 
@@ -67,13 +67,13 @@ jobs:
       - uses: actions/download-artifact@v8
         with:
           pattern: fuzz-*
-          path: parts
+          path: shards
       - name: report
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
           code=0
-          interregnum report parts/* --out report || code=$?
+          interregnum report shards/* --out report || code=$?
           cat report/summary.md >> "$GITHUB_STEP_SUMMARY"
           # Findings of earlier nights count, too: their issue may have failed.
           titles=$(gh issue list --state all --limit 1000 --json title --jq '.[].title')

@@ -12,15 +12,15 @@ pub(crate) struct ExploreArgs {
     /// Scenario files with an `explore` block. A folder stands for every such file in it, at any depth.
     #[arg(required = true, value_name = "FILE|DIR")]
     pub(crate) paths: Vec<PathBuf>,
-    /// Search depth-first. Takes less memory, but uses one thread, and the history that it finds may not be the
+    /// Search depth-first. Takes less memory, but uses one thread, and the schedule that it finds may not be the
     /// shortest.
     #[arg(long)]
     pub(crate) deep: bool,
-    /// Disable all reductions. Searches only scenarios that give an `unreduced` count.
+    /// Disable all pruning rules. Searches only scenarios that give an `unreduced` count.
     #[arg(long)]
     pub(crate) unreduced: bool,
-    /// Disable this reduction; may be given several times. The number of states is then not compared with the file.
-    #[arg(long, value_enum, value_name = "REDUCTION")]
+    /// Disable this pruning rule; may be given several times. The number of states is then not compared with the file.
+    #[arg(long, value_enum, value_name = "RULE")]
     pub(crate) without: Vec<SearchReduction>,
     /// The greatest number of events in a row. If this cuts the search, its result is incomplete.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
@@ -34,7 +34,7 @@ pub(crate) struct ExploreArgs {
     /// The number of threads. Default: one for each processor.
     #[arg(long, short, value_name = "N", value_parser = parse_jobs)]
     pub(crate) jobs: Option<u16>,
-    /// Write the histories that were found into this folder, for `replay` and `run`.
+    /// Write the schedules that were found into this folder, for `replay` and `run`.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
     /// The format of the results on standard output.

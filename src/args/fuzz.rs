@@ -45,7 +45,7 @@ pub(crate) struct FuzzArgs {
     /// be given several times.
     #[arg(long, value_name = "ID")]
     pub(crate) set_aside: Vec<String>,
-    /// Run only part K of N, counted from 0, so that N machines can share a campaign. `auto/N` reads K from the
+    /// Run only shard K of N, counted from 0, so that N machines can share a campaign. `auto/N` reads K from the
     /// variables of Slurm arrays, Kubernetes indexed jobs and CI systems.
     #[arg(long, value_name = "K/N", value_parser = parse_shard)]
     pub(crate) shard: Option<ShardChoice>,

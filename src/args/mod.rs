@@ -141,7 +141,7 @@ pub(crate) enum Subcommand {
     /// Run the systems with each planted bug, and check that the expected property catches it.
     #[command(after_long_help = EXIT_CODES)]
     Audit(AuditArgs),
-    /// Write the documents of a report again from its JSON file, or merge the parts of a campaign. Makes no runs.
+    /// Write the documents of a report again from its JSON file, or merge the shards of a campaign. Makes no runs.
     #[command(after_long_help = REPORT_EXIT_CODES)]
     Report(ReportArgs),
     /// Check, list and write scenario files.
@@ -172,7 +172,7 @@ pub(crate) enum Format {
     Json,
 }
 
-/// The reductions of a search, named as in scenario files. Each skips work that cannot change the result.
+/// The pruning rules of a search, named as in scenario files. Each skips work that cannot change the result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 #[value(rename_all = "snake_case")]
 pub(crate) enum SearchReduction {
@@ -396,7 +396,7 @@ pub(crate) struct ReplayArgs {
 #[derive(Debug, ClapArgs)]
 pub(crate) struct ReportArgs {
     /// The results.json or audit.json of an earlier command, or the folder that contains it. For a campaign, the
-    /// folders of all its parts.
+    /// folders of all its shards.
     #[arg(required = true, value_name = "RESULTS")]
     pub(crate) paths: Vec<PathBuf>,
     /// Write the documents into this folder. Default: the folder of the results.

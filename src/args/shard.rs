@@ -1,5 +1,5 @@
-//! Chooses the part of a campaign that this machine runs: from `--shard`, or from the variables of a scheduler. The
-//! number of parts is always given by `--shard`, so that it stays the same when only some parts are started again.
+//! Chooses the shard of a campaign that this machine runs: from `--shard`, or from the variables of a scheduler. The
+//! number of shards is always given by `--shard`, so that it stays the same when only some shards are started again.
 
 use interregnum_sim::campaign::fuzz::Shard;
 use std::num::NonZeroU32;
@@ -19,12 +19,12 @@ const VARIABLES: [(&str, u32); 8] = [
     ("SGE_TASK_ID", 1),
 ];
 
-/// The part to run here, and the variable that it was read from.
+/// The shard to run here, and the variable that it was read from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ShardChoice {
     pub(crate) shard: Shard,
     pub(crate) variable: Option<&'static str>,
-    /// True if a Slurm array repeats only some parts. The number of a task may then differ from that of its part.
+    /// True if a Slurm array repeats only some shards. The number of a task may then differ from that of its shard.
     pub(crate) is_guess: bool,
 }
 
@@ -50,7 +50,7 @@ fn parse(
     let Some((name, first, value)) = VARIABLES.into_iter().find_map(read) else {
         let names = VARIABLES.map(|(name, _)| name).join(", ");
         return Err(format!(
-            "auto/N needs one of these variables with the number of the part: {names}"
+            "auto/N needs one of these variables with the number of the shard: {names}"
         ));
     };
     let is_guess = name == SLURM_TASK
@@ -66,7 +66,7 @@ fn parse(
         let steps =
             if step > NonZeroU32::MIN { format!(" in steps of {step}") } else { String::new() };
         format!(
-            "{name} is {value}, which is not one of {part_count} parts counted from {first}{steps}; name the part with K/{part_count}"
+            "{name} is {value}, which is not one of {part_count} shards counted from {first}{steps}; name the shard with K/{part_count}"
         )
     })?;
     Ok(ShardChoice { shard, variable: Some(name), is_guess })
@@ -113,7 +113,7 @@ mod tests {
         }
     }
 
-    /// Returns the part of a task, or an error. The array is given as Slurm describes it: the number of its tasks, the
+    /// Returns the shard of a task, or an error. The array is given as Slurm describes it: the number of its tasks, the
     /// lowest number and the step.
     fn part_of_task(task: &str, [count, min, step]: [&str; 3]) -> Result<u32, String> {
         let choice = parse("auto/4", |name| {
@@ -139,11 +139,11 @@ mod tests {
             let parts = tasks.map(|task| part_of_task(task, array).unwrap());
             assert_eq!(parts, [0, 1, 2, 3], "{array:?}");
         }
-        // Only part 3 is started again, so its number stays the same.
+        // Only shard 3 is started again, so its number stays the same.
         assert_eq!(part_of_task("3", ["1", "3", "1"]), Ok(3));
         // `--array=1,2,4,8`
         let error = part_of_task("8", ["4", "1", "1"]).unwrap_err();
-        assert!(error.contains("one of 4 parts counted from 1"), "{error}");
+        assert!(error.contains("one of 4 shards counted from 1"), "{error}");
         let error = part_of_task("12", ["4", "10", "5"]).unwrap_err();
         assert!(error.contains("counted from 10 in steps of 5"), "{error}");
     }

@@ -26,7 +26,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Instant;
 
-/// The subfolder of `--out` for the histories that were found.
+/// The subfolder of `--out` for the schedules that were found.
 const HISTORIES_FOLDER: &str = "histories";
 
 /// The number of bytes by which the process may grow in a search before its memory counts. So a tiny search ends
@@ -140,11 +140,11 @@ fn reason_to_skip(args: &ExploreArgs, scenario: &Scenario) -> Option<&'static st
         });
     };
     if scenario.choices.is_some() {
-        return Some("it has `choices`, a history from an earlier search: `replay` runs it");
+        return Some("it has `choices`, a schedule from an earlier search: `replay` runs it");
     }
     // Without reductions, most searches would never end.
     (args.unreduced && explore.unreduced.is_none()).then_some(
-        "it gives no `unreduced` number of states; `--without` disables single reductions in any scenario",
+        "it gives no `unreduced` number of states; `--without` disables single pruning rules in any scenario",
     )
 }
 
@@ -265,9 +265,9 @@ fn disable(reduction: SearchReduction, reductions: &mut Reductions) {
     } = false;
 }
 
-/// Returns the scenario that a search is judged by. Without the reduction `urgent_first`, a history may leave out steps
+/// Returns the scenario that a search is judged by. Without the reduction `urgent_first`, a schedule may leave out steps
 /// that the stored one contains. So it may be shorter than the stored one, but not longer. Only `audit --explore`
-/// searches scenarios with a stored history.
+/// searches scenarios with a stored schedule.
 fn expected_scenario(
     scenario: &Scenario,
     bounds: &ExploreSettings,
@@ -280,7 +280,7 @@ fn expected_scenario(
     scenario
 }
 
-/// Writes the history that the search found into the folder of `--out`, if there is one. Returns the command line that
+/// Writes the schedule that the search found into the folder of `--out`, if there is one. Returns the command line that
 /// reproduces the result: a replay of this file, or the search itself.
 fn reproduce_command(
     program: &Program,

@@ -34,7 +34,7 @@ pub(crate) fn report(program: &Program, args: &ReportArgs, io: &mut Io) -> CliRe
         return merge(program, &args.paths, args.out.as_deref(), io);
     }
     let [path] = args.paths.as_slice() else {
-        return Err("only parts of one campaign can be merged; name one report at a time".into());
+        return Err("only shards of one campaign can be merged; name one report at a time".into());
     };
     let path = find_results(path)?;
     let stored = read_results(&path)?;

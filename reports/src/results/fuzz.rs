@@ -43,7 +43,7 @@ pub struct CampaignResults {
     #[serde(with = "as_hex")]
     #[schemars(with = "String")]
     pub first: u64,
-    /// The parts of the campaign that were run.
+    /// The shards of the campaign that were run.
     pub shards: Vec<Shard>,
     /// The number of runs.
     #[serde(rename = "seeds")]
@@ -70,13 +70,13 @@ pub struct CampaignResults {
     pub scenarios: Vec<ScenarioSummary>,
     /// The number of `scenarios` that are findings of earlier campaigns. They are the last ones in the list.
     pub known: usize,
-    /// True if `report` made these results from the parts of a campaign. Only such results name missing parts.
+    /// True if `report` made these results from the shards of a campaign. Only such results name missing shards.
     #[serde(default)]
     pub merged: bool,
     /// True if the campaign ended before its budget was spent. In the journal this is true until the last step is done,
     /// so that a killed campaign does not look complete.
     pub interrupted: bool,
-    /// The reasons why the campaign, or parts of it, ended early, one sentence each. An interrupt by a signal is not
+    /// The reasons why the campaign, or shards of it, ended early, one sentence each. An interrupt by a signal is not
     /// listed.
     #[serde(default)]
     pub stopped: Vec<String>,
@@ -248,7 +248,7 @@ impl CampaignResults {
         self.known_findings().any(|summary| is_in_finding_folder(&summary.case.path, id))
     }
 
-    /// Lists the seeds that have run in each scenario, if the campaign has several parts. Call it before a report is made.
+    /// Lists the seeds that have run in each scenario, if the campaign has several shards. Call it before a report is made.
     pub fn list_seeds_of_parts(&mut self) {
         if self.shards == [Shard::WHOLE] {
             return;
@@ -256,16 +256,16 @@ impl CampaignResults {
         let given_count = self.scenarios.len().saturating_sub(self.known);
         for (number, summary) in self.scenarios.iter_mut().enumerate() {
             let parts = summary.seeds_of_parts.get_or_insert_default();
-            // Merged results have the lists of their parts already.
+            // Merged results have the lists of their shards already.
             let [own] = self.shards[..] else { continue };
-            // The seeds of an earlier finding are not divided among the parts.
+            // The seeds of an earlier finding are not divided among the shards.
             let shard = if number < given_count { own } else { Shard::WHOLE };
             let first = summary.seeds.first.wrapping_add(shard.index.into());
             *parts = vec![PartSeeds { first, step: shard.of.into(), count: summary.runs }];
         }
     }
 
-    /// Returns the parts that are missing in a report on a campaign.
+    /// Returns the shards that are missing in a report on a campaign.
     #[must_use]
     pub fn missing_parts(&self) -> Vec<Shard> {
         let part_count = self.shards.first().map_or(1, |shard| shard.of);
@@ -284,10 +284,10 @@ impl CampaignResults {
         ));
     }
 
-    /// Returns `part 1/3`, or `the campaign` if there are no parts.
+    /// Returns `shard 1/3`, or `the campaign` if there are no shards.
     fn describe_part(&self) -> String {
         match self.shards.as_slice() {
-            [shard] if *shard != Shard::WHOLE => format!("part {shard}"),
+            [shard] if *shard != Shard::WHOLE => format!("shard {shard}"),
             _ => "the campaign".to_owned(),
         }
     }
@@ -316,7 +316,7 @@ impl CampaignResults {
         });
         let missing: Vec<_> = self.missing_parts().iter().map(ToString::to_string).collect();
         let missing =
-            (!missing.is_empty()).then(|| format!("missing parts: {}", missing.join(", ")));
+            (!missing.is_empty()).then(|| format!("missing shards: {}", missing.join(", ")));
         let undecided = self.scenarios.iter().filter_map(describe_undecided);
         unproven.chain(missing).chain(undecided).chain(self.stopped.iter().cloned()).collect()
     }
@@ -512,7 +512,7 @@ mod tests {
         }
     }
 
-    /// With a budget of time, a part can run a high seed of one scenario before a low seed of another.
+    /// With a budget of time, a shard can run a high seed of one scenario before a low seed of another.
     #[test]
     fn the_run_that_describes_a_merged_finding_stays_its_first() {
         let scenario = test_data::scenario();
@@ -562,7 +562,7 @@ mod tests {
             (
                 passed_campaign(&[part(1), part(0)], None),
                 Verdict::Inconclusive,
-                Some("missing parts: 2/3"),
+                Some("missing shards: 2/3"),
             ),
             // The system has no planted bugs.
             (passed_campaign(&[Shard::WHOLE], Some(proof(0))), Verdict::Passed, None),

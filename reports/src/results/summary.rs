@@ -40,7 +40,7 @@ pub struct ScenarioSummary {
     pub case: ScenarioInfo,
     /// The requested seeds. In a campaign, these are its first seed and the number of runs.
     pub seeds: Seeds,
-    /// The seeds that each part has run, if a campaign has several parts. It lacks parts that an earlier version merged.
+    /// The seeds that each shard has run, if a campaign has several shards. It lacks shards that an earlier version merged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) seeds_of_parts: Option<Vec<PartSeeds>>,
     /// The number of runs.
@@ -233,6 +233,7 @@ impl ScenarioSummary {
 
     /// Lets reports use these names in place of the numbers of nodes.
     #[must_use]
+    #[deprecated = "only the command `interregnum` knows the names of nodes, and it sets them itself"]
     pub fn with_node_names(self, node_names: NodeNames) -> Self {
         Self { node_names, ..self }
     }

@@ -38,7 +38,7 @@ pub fn scenario_hash(scenario: &Scenario) -> Fingerprint {
 }
 
 /// Returns the hash by which a replay notices an edited file. It extends [`scenario_hash`], which stored data contains, by
-/// the bounds of a history, and by the property for which a check may let a run with a planted bug continue.
+/// the bounds of a schedule, and by the property for which a check may let a run with a planted bug continue.
 #[must_use]
 pub fn replay_hash(scenario: &Scenario) -> Fingerprint {
     let hash = scenario_hash(scenario);

@@ -74,7 +74,7 @@ pub struct Scenario {
     /// The limits of an exhaustive search with `interregnum explore`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub explore: Option<ExploreSettings>,
-    /// A history found by a search, one choice at a time. The run follows it and uses neither a seed nor faults.
+    /// A schedule found by a search, one choice at a time. The run follows it and uses neither a seed nor faults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub choices: Option<Vec<SearchStep>>,
     /// The calm phase: the time after the faults, in which liveness must hold.

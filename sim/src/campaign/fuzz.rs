@@ -27,19 +27,19 @@ use std::fmt;
 use std::ops::ControlFlow;
 use std::str::FromStr;
 
-/// A part of a campaign, for one machine: part `index` of `of`, counted from 0.
+/// A shard of a campaign, for one machine: shard `index` of `of`, counted from 0.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 pub struct Shard {
-    /// The number of the part, from 0.
+    /// The number of the shard, from 0.
     pub index: u32,
-    /// The number of parts.
+    /// The number of shards.
     pub of: u32,
 }
 
 impl Shard {
-    /// The whole campaign as a single part.
+    /// The whole campaign as a single shard.
     pub const WHOLE: Self = Self { index: 0, of: 1 };
 }
 
@@ -57,7 +57,7 @@ impl FromStr for Shard {
             let of = of.parse().ok().filter(|of| *of > 0)?;
             Some(Self { index: index.parse().ok().filter(|index| *index < of)?, of })
         });
-        parts.ok_or("a shard is K/N, part K of N counted from 0: 0/20 to 19/20")
+        parts.ok_or("expected K/N for shard K of N, counted from 0, as in 0/20 to 19/20")
     }
 }
 
@@ -83,7 +83,7 @@ pub struct JudgedRun {
     pub judgement: Judgement,
 }
 
-/// A fuzzing campaign, or one machine's part of it.
+/// A fuzzing campaign, or one machine's shard of it.
 #[derive(Clone, Copy, Debug)]
 pub struct FuzzCampaign<'a> {
     /// The scenarios.
@@ -92,26 +92,26 @@ pub struct FuzzCampaign<'a> {
     pub first: u64,
     /// The number of seeds for each scenario, on all machines together.
     pub seeds: u64,
-    /// The part that this machine runs.
+    /// The shard that this machine runs.
     pub shard: Shard,
 }
 
 impl FuzzCampaign<'_> {
-    /// Returns the number of runs in this part.
+    /// Returns the number of runs in this shard.
     #[must_use]
     pub fn run_count(&self) -> u64 {
         self.seeds_in_shard().saturating_mul(self.scenarios.len() as u64)
     }
 
-    /// Returns the number of seeds for each scenario in this part.
+    /// Returns the number of seeds for each scenario in this shard.
     fn seeds_in_shard(&self) -> u64 {
         self.seeds.saturating_sub(self.shard.index.into()).div_ceil(self.shard.of.into())
     }
 
-    /// Returns the run with this number. The numbers count the runs of this part: first one of each scenario, then the
+    /// Returns the run with this number. The numbers count the runs of this shard: first one of each scenario, then the
     /// next seed of each.
     ///
-    /// Example: there are three scenarios, and this is part 1 of 2. Its seeds are 1, 3, 5 and so on. Runs 0 to 2 have
+    /// Example: there are three scenarios, and this is shard 1 of 2. Its seeds are 1, 3, 5 and so on. Runs 0 to 2 have
     /// seed 1, so run 4 is the run of the second scenario with seed 3.
     #[must_use]
     pub fn planned_run(&self, number: u64) -> PlannedRun {
@@ -120,7 +120,7 @@ impl FuzzCampaign<'_> {
         self.run_after(scenario, number / scenario_count)
     }
 
-    /// Returns the next run of a scenario that this part has run `earlier_runs` times.
+    /// Returns the next run of a scenario that this shard has run `earlier_runs` times.
     fn run_after(&self, scenario: usize, earlier_runs: u64) -> PlannedRun {
         let offset =
             earlier_runs.wrapping_mul(self.shard.of.into()).wrapping_add(self.shard.index.into());
@@ -226,7 +226,7 @@ mod tests {
         (0..count).map(|_| load_scenario(text, &fake_registry()).unwrap()).collect()
     }
 
-    /// The parts must be disjoint and cover the whole, even if the number of seeds is not a multiple of their number.
+    /// The shards must be disjoint and cover the whole, even if the number of seeds is not a multiple of their number.
     #[test]
     fn shards_make_the_runs_of_the_whole() {
         for (scenarios, seeds, of) in [(1, 10, 3), (2, 4, 2), (3, 7, 7), (2, 1, 5)] {

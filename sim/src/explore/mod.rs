@@ -18,7 +18,7 @@
 //! **Exercised properties.** If no step could have violated a property, a search without failures says nothing about
 //! it. So the search counts, for each property, the steps that could have violated it, including those to known states.
 //! The counts of a breadth-first search do not depend on the number of threads. A depth-first search reaches states in
-//! another order and by other histories, so its counts may differ.
+//! another order and by other schedules, so its counts may differ.
 //!
 //! The search does not check liveness. It finds forbidden states, but not runs that never make progress.
 

@@ -1,4 +1,4 @@
-//! Merges the parts of a campaign that ran on several machines. It reads only their journals, so killed parts can be
+//! Merges the shards of a campaign that ran on several machines. It reads only their journals, so killed shards can be
 //! merged, too.
 
 use super::findings::{FINDINGS_FOLDER, SMALLEST_FILE, place_finding_file, plain_id};
@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 
-/// Writes the report on a campaign whose parts are in these folders.
+/// Writes the report on a campaign whose shards are in these folders.
 pub(crate) fn merge(
     program: &Program,
     paths: &[PathBuf],
@@ -29,15 +29,15 @@ pub(crate) fn merge(
         [only] => Some(only.as_path()),
         _ => None,
     };
-    let out = out.or(only_folder).ok_or("use --out with a folder for the report on all parts")?;
+    let out = out.or(only_folder).ok_or("use --out with a folder for the report on all shards")?;
     let (_lock, campaign, schedule) = merge_parts(paths, out, io)?;
     let format = ResultFormat::Human;
     let verbosity = Verbosity::Normal;
     Ok(report_results(program, &campaign, &schedule, out, format, verbosity, io))
 }
 
-/// Merges the parts into the folder `out`. Returns the lock on that folder and the merged results. The caller keeps the
-/// lock until the report is written. A single part can also get its report in its own folder.
+/// Merges the shards into the folder `out`. Returns the lock on that folder and the merged results. The caller keeps the
+/// lock until the report is written. A single shard can also get its report in its own folder.
 fn merge_parts(
     paths: &[PathBuf],
     out: &Path,
@@ -46,7 +46,7 @@ fn merge_parts(
     let is_separate_report = !paths.iter().any(|path| path == out);
     if !is_separate_report && paths.len() > 1 {
         let out = out.display();
-        return Err(format!("{out}: this folder is one of the parts; use --out with another one"));
+        return Err(format!("{out}: this folder is one of the shards; use --out with another one"));
     }
     let mut parts = Vec::new();
     let mut schedules = BTreeMap::new();
@@ -62,7 +62,7 @@ fn merge_parts(
         let path = path.display().to_string();
         schedules.remove(&path);
         io.print_note_line(&format!(
-            "{path}: left out, because it has another campaign: its version, scenarios, seeds or number of parts differ"
+            "{path}: left out, because it has another campaign: its version, scenarios, seeds or number of shards differ"
         ));
     }
     let named = parts.iter().map(|(path, part)| (path.display().to_string(), part.clone()));
@@ -72,7 +72,7 @@ fn merge_parts(
         if parts.iter().filter(|(other, _)| other.display().to_string() == path).count() == 1 {
             schedules.remove(&path);
         }
-        io.print_note_line(&format!("{path}: left out, because another folder has the same part"));
+        io.print_note_line(&format!("{path}: left out, because another folder has the same shard"));
     }
     let mut schedule = Schedule::default();
     for part in schedules.into_values() {
@@ -92,7 +92,7 @@ fn merge_parts(
 }
 
 /// Keeps the campaign that started last, and returns the paths of the others. The folder of a machine that never
-/// started still has a part of an earlier campaign.
+/// started still has a shard of an earlier campaign.
 fn remove_other_campaigns(
     parts: &mut Vec<(PathBuf, CampaignResults)>,
     schedules: &BTreeMap<String, Schedule>,
@@ -107,7 +107,7 @@ fn remove_other_campaigns(
     // Journals of earlier versions have no start, and a copy changes the times of their files.
     let part_count = |wanted| parts.iter().filter(|(_, part)| identity(part) == wanted).count();
     let kept = parts.iter().max_by_key(|(path, part)| {
-        // A short campaign in one piece, such as a trial, must not displace the parts that the user wants merged.
+        // A short campaign in one piece, such as a trial, must not displace the shards that the user wants merged.
         let has_parts = part.shards.first().is_some_and(|shard| shard.of > 1);
         (has_parts, started_at(path), part_count(identity(part)), written_at(path))
     });
@@ -116,7 +116,7 @@ fn remove_other_campaigns(
     others.map(|(path, _)| path).collect()
 }
 
-/// Reads the journal of a part. If none of its lines can be used, the part is left out, and the report lists it as
+/// Reads the journal of a shard. If none of its lines can be used, the shard is left out, and the report lists it as
 /// missing.
 fn read_part(path: &Path, io: &mut Io) -> Result<Option<(CampaignResults, Schedule)>, String> {
     let journal = path.join(JOURNAL_FILE);
@@ -125,20 +125,20 @@ fn read_part(path: &Path, io: &mut Io) -> Result<Option<(CampaignResults, Schedu
     let journal = journal.display();
     if let Some(damage) = damage {
         let next =
-            if state.is_some() { "its last intact line is used" } else { "this part is left out" };
+            if state.is_some() { "its last intact line is used" } else { "this shard is left out" };
         io.print_note_line(&format!("{journal}: the journal is damaged: {damage}; {next}"));
     } else if state.is_none() {
         if !folder::is_claimed(path) {
             return Err(format!("{}: there is no campaign in this folder", path.display()));
         }
         io.print_note_line(&format!(
-            "{journal}: this campaign has made no runs; the part is left out"
+            "{journal}: this campaign has made no runs; the shard is left out"
         ));
     }
     Ok(state)
 }
 
-/// Lists the findings that have no folder in the report: those listed by the parts, and those over the limit of
+/// Lists the findings that have no folder in the report: those listed by the shards, and those over the limit of
 /// folders.
 fn list_further_findings(
     campaign: &mut CampaignResults,
@@ -168,7 +168,7 @@ fn list_further_findings(
     list.save(campaign)
 }
 
-/// Copies the folder of a finding from the part that found it first, and the smallest scenario from the part that
+/// Copies the folder of a finding from the shard that found it first, and the smallest scenario from the shard that
 /// has it.
 fn copy_finding(
     finding: &FoundBug,
@@ -227,9 +227,12 @@ fn copy_file(from: &Path, finding: &Path, name: &Path) -> Result<(), String> {
     place_finding_file(finding, file, &name.to_string_lossy())
 }
 
-/// Returns the error message for a file or folder of a part that could not be read.
+/// Returns the error message for a file or folder of a shard that could not be read.
 fn read_error(path: &Path, error: &io::Error) -> String {
-    format!("{}; make this part of the campaign readable, or leave it out", path_error(path, error))
+    format!(
+        "{}; make this shard of the campaign readable, or leave it out",
+        path_error(path, error)
+    )
 }
 
 #[cfg(test)]

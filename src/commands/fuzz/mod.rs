@@ -110,7 +110,7 @@ impl<'s> CampaignPlan<'s> {
         }
         scenarios.retain(|(path, _)| !is_own_finding(path));
         let total = scenarios.len();
-        // A campaign searches for unexpected failures, and a history from a search is the same with every seed.
+        // A campaign searches for unexpected failures, and a schedule from a search is the same with every seed.
         let can_be_fuzzed = |Scenario { expect, choices, .. }: &Scenario| {
             expect.observed == ExpectedResult::Held && choices.is_none()
         };
@@ -124,13 +124,13 @@ impl<'s> CampaignPlan<'s> {
         if scenarios.is_empty() {
             let message = match left_out {
                 0 => input::no_scenarios_message(program, &args.paths),
-                _ => "every scenario here expects a failure or has a history; use `run` or `audit` for those".to_owned(),
+                _ => "every scenario here expects a failure or has a schedule; use `run` or `audit` for those".to_owned(),
             };
             return Err(CliError::new(Exit::Nothing, message));
         }
         if left_out > 0 && !args.output.quiet {
             io.print_note_line(&format!(
-                "{left_out} of {total} scenarios left out: they expect a failure or have a history"
+                "{left_out} of {total} scenarios left out: they expect a failure or have a schedule"
             ));
         }
         let pool = start_threads(args.jobs)?;
@@ -138,10 +138,10 @@ impl<'s> CampaignPlan<'s> {
         if !args.output.quiet
             && let Some(variable) = variable
         {
-            io.print_note_line(&format!("part {shard}, chosen by {variable}"));
+            io.print_note_line(&format!("shard {shard}, chosen by {variable}"));
         }
         if args.seed == Some(CampaignSeed::Auto) && shard != Shard::WHOLE {
-            return Err("all parts of a campaign need the same --seed; give a number in place of `auto`, such as the id of the job".into());
+            return Err("all shards of a campaign need the same --seed; give a number in place of `auto`, such as the id of the job".into());
         }
         let first_seed = first_seed(args);
         let (paths, scenarios): (_, Vec<_>) = scenarios.into_iter().unzip();
@@ -262,7 +262,7 @@ impl<'s> CampaignPlan<'s> {
         }
     }
 
-    /// Returns a hash of everything that identifies the campaign. Its length is not part of that.
+    /// Returns a hash of everything that identifies the campaign. Its length is not shard of that.
     fn identity(&self, first_seed: u64) -> Fingerprint {
         let hashes: String = self.scenarios[..self.given_count]
             .iter()

@@ -47,7 +47,7 @@ impl CampaignPlan<'_> {
         })
     }
 
-    /// Lets a repeated task of a Slurm array keep the part that its folder has. That part may be from an earlier
+    /// Lets a repeated task of a Slurm array keep the shard that its folder has. That shard may be from an earlier
     /// campaign, if the task has never started in this one.
     fn correct_guessed_part(&mut self, stored: &CampaignResults, io: &mut Io) {
         if self.args.shard.is_some_and(|choice| choice.is_guess)
@@ -57,7 +57,7 @@ impl CampaignPlan<'_> {
         {
             self.shard = shard;
             self.note(
-                &format!("running part {shard} instead, because the folder has that part"),
+                &format!("running shard {shard} instead, because the folder has that shard"),
                 io,
             );
         }

@@ -124,7 +124,7 @@ struct RunSession<'s> {
     summaries: Vec<ScenarioSummary>,
     /// The explanations of the current scenario's failures of servers before their reduction, by seed.
     originals: BTreeMap<u64, Original>,
-    /// The files whose histories were searched again. `replay` would follow their old ones.
+    /// The files whose schedules were searched again. `replay` would follow their old ones.
     renewed: Vec<PathBuf>,
     /// True if there is only one scenario.
     is_alone: bool,
@@ -303,13 +303,13 @@ impl RunSession<'_> {
             if let Some(length) = outdated_history::renew(&self.program.registry, loaded, self.pool)
             {
                 let result = format!("a new search found a failure after {length} choices");
-                self.print_outdated(path, "the history", &result);
+                self.print_outdated(path, "the schedule", &result);
                 self.renewed.push(path.clone());
             }
         }
     }
 
-    /// Says that the seed or history of a file is outdated, and gives the result of the search for another one.
+    /// Says that the seed or schedule of a file is outdated, and gives the result of the search for another one.
     fn print_outdated(&mut self, path: &Path, own: &str, result: &str) {
         let io = &mut *self.output.io;
         let note =

@@ -42,7 +42,7 @@ impl Course {
         self.thin_out();
     }
 
-    /// Adds another part of the campaign, as if both had begun at the same time.
+    /// Adds another shard of the campaign, as if both had begun at the same time.
     pub fn merge(&mut self, other: &Self) {
         let runs_at = |runs: &[(u64, u64)], at| {
             runs.iter().rfind(|point| point.0 <= at).map_or(0, |point| point.1)

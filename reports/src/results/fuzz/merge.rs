@@ -1,4 +1,4 @@
-//! Merges the parts of a campaign that ran on several machines, as if one machine had run them all.
+//! Merges the shards of a campaign that ran on several machines, as if one machine had run them all.
 
 use super::{CampaignResults, FailingRun, FoundBug, MAX_FINDINGS, MAX_SEEDS};
 use crate::ScenarioSummary;
@@ -6,11 +6,11 @@ use interregnum_sim::campaign::fuzz::Shard;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-/// Merges parts, each given with its name, in any order. Also returns the names of parts that were ignored because they
+/// Merges shards, each given with its name, in any order. Also returns the names of shards that were ignored because they
 /// are duplicates.
 ///
 /// # Errors
-/// Returns an error if there are no parts, or if they belong to different campaigns.
+/// Returns an error if there are no shards, or if they belong to different campaigns.
 pub fn merge_campaign(
     mut parts: Vec<(String, CampaignResults)>,
 ) -> Result<(CampaignResults, Vec<String>), String> {
@@ -20,8 +20,8 @@ pub fn merge_campaign(
     }
     let separate = parts.iter().filter(|(_, part)| part.shards.len() == 1);
     let separate: BTreeSet<Shard> = separate.flat_map(|(_, part)| part.shards.clone()).collect();
-    // An earlier report is used only if it contains parts that are not given separately, because separate ones may be
-    // more complete. Of two folders with the same part, the more complete one is used.
+    // An earlier report is used only if it contains shards that are not given separately, because separate ones may be
+    // more complete. Of two folders with the same shard, the more complete one is used.
     parts.sort_by_cached_key(|(name, part)| {
         let is_redundant =
             part.shards.len() > 1 && part.shards.iter().all(|shard| separate.contains(shard));
@@ -29,7 +29,7 @@ pub fn merge_campaign(
         (is_redundant, Reverse(part.shards.len()), part.shards.clone(), progress, name.clone())
     });
     let mut parts = parts.into_iter();
-    let (first, mut total) = parts.next().ok_or("there are no parts to merge")?;
+    let (first, mut total) = parts.next().ok_or("there are no shards to merge")?;
     let mut duplicates = Vec::new();
     for (name, part) in parts {
         let part_count = |campaign: &CampaignResults| campaign.shards.first().map(|shard| shard.of);
@@ -49,7 +49,7 @@ pub fn merge_campaign(
     Ok((total, duplicates))
 }
 
-/// Adds the reason why a part is incomplete, if the part does not contain one. A killed campaign could not write it.
+/// Adds the reason why a shard is incomplete, if the shard does not contain one. A killed campaign could not write it.
 fn explain_missing_end(part: &mut CampaignResults) {
     if part.merged || !part.stopped.is_empty() {
         return;
@@ -62,7 +62,7 @@ fn explain_missing_end(part: &mut CampaignResults) {
     }
 }
 
-/// Adds the results of a part. The numbers of its scenarios may change, because each part may have tried other findings
+/// Adds the results of a shard. The numbers of its scenarios may change, because each shard may have tried other findings
 /// of earlier campaigns.
 fn add_part(total: &mut CampaignResults, part: CampaignResults) {
     total.shards.extend(part.shards);
@@ -77,14 +77,14 @@ fn add_part(total: &mut CampaignResults, part: CampaignResults) {
     total.error = total.error.take().or(part.error);
     for proof in part.proofs {
         let existing = total.proofs.iter_mut().find(|existing| existing.system == proof.system);
-        // A part in which a planted bug was found outweighs one in which none was.
+        // A shard in which a planted bug was found outweighs one in which none was.
         match existing {
             Some(existing) if existing.is_failed() => *existing = proof,
             Some(_) => {}
             None => total.proofs.push(proof),
         }
     }
-    // The first `given_count` scenarios are those of the user, which all parts share. The others are findings of
+    // The first `given_count` scenarios are those of the user, which all shards share. The others are findings of
     // earlier campaigns.
     let given_count = part.scenarios.len() - part.known;
     let mut new_numbers = Vec::new();
@@ -119,7 +119,7 @@ fn run_order(total: &CampaignResults) -> impl Fn(&FailingRun) -> (bool, u64, usi
     move |run| (run.scenario < given_count, run.seed.wrapping_sub(first), run.scenario)
 }
 
-/// Adds a finding of a part. If other parts have it too, the earliest run describes it, and the smallest scenario is
+/// Adds a finding of a shard. If other shards have it too, the earliest run describes it, and the smallest scenario is
 /// kept.
 fn add_finding(total: &mut CampaignResults, finding: FoundBug) {
     let order = run_order(total);

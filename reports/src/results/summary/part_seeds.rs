@@ -1,4 +1,4 @@
-//! The seeds that the parts of a campaign have run. They need not form one range.
+//! The seeds that the shards of a campaign have run. They need not form one range.
 
 use crate::format_count;
 use interregnum_sim::campaign::Seeds;
@@ -6,7 +6,7 @@ use interregnum_sim::run::outcome::as_hex;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The seeds with which one part of a campaign has run a scenario.
+/// The seeds with which one shard of a campaign has run a scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub(crate) struct PartSeeds {
     /// The first seed.
@@ -19,7 +19,7 @@ pub(crate) struct PartSeeds {
     pub(crate) count: u64,
 }
 
-/// Describes the seeds of all parts. `whole` has the first seed of the campaign, and the number of all runs.
+/// Describes the seeds of all shards. `whole` has the first seed of the campaign, and the number of all runs.
 pub(super) fn describe(whole: Seeds, parts: &[PartSeeds]) -> String {
     let mut listed_count = 0_u64;
     // Both count from the first seed of the campaign.
@@ -36,7 +36,7 @@ pub(super) fn describe(whole: Seeds, parts: &[PartSeeds]) -> String {
         return seeds;
     }
     let first = whole.first.wrapping_add(lowest);
-    // Several parts may retry an earlier finding with the same seeds, so there can be more runs than seeds.
+    // Several shards may retry an earlier finding with the same seeds, so there can be more runs than seeds.
     if highest - lowest < whole.count {
         return Seeds { first, count: highest - lowest + 1 }.to_string();
     }

@@ -1,4 +1,4 @@
-//! The field `explore` of a scenario: the bounds of an exhaustive search, and its reductions.
+//! The field `explore` of a scenario: the bounds of an exhaustive search, and its pruning rules.
 
 mod step;
 
@@ -10,7 +10,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The bounds of the histories that are searched. Events without a bound do not happen.
+/// The bounds of the schedules that are searched. Events without a bound do not happen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[schemars(rename = "Bounds")] // The name in `scenario fields`.
@@ -175,7 +175,7 @@ impl Default for MaxCombinations {
     }
 }
 
-/// Reductions of a search. Each leaves out histories that cannot change the result. Disable one to check that.
+/// The pruning rules of a search. Each leaves out schedules that cannot change the result. Disable one to check that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Reductions {
@@ -192,7 +192,7 @@ pub struct Reductions {
 }
 
 impl Reductions {
-    /// All reductions.
+    /// All rules.
     pub const ALL: Self = Self {
         moot_messages: true,
         idle_deliveries: true,
@@ -201,7 +201,7 @@ impl Reductions {
         budgets: true,
     };
 
-    /// No reduction.
+    /// No rule.
     pub const NONE: Self = Self {
         moot_messages: false,
         idle_deliveries: false,
@@ -210,7 +210,7 @@ impl Reductions {
         budgets: false,
     };
 
-    /// No reduction, and then all reductions but one, for each of them.
+    /// No rule, and then all rules but one, for each of them.
     pub const FOR_COMPARISON: [Self; 6] = [
         Self::NONE,
         Self { moot_messages: false, ..Self::ALL },
@@ -225,20 +225,20 @@ impl Reductions {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct ExploreSettings {
-    /// The bounds of the histories that are searched.
+    /// The bounds of the schedules that are searched.
     pub bounds: SearchBounds,
-    /// The largest number of steps in a history. By default, there is no limit. A search that reaches it is not
+    /// The largest number of steps in a schedule. By default, there is no limit. A search that reaches it is not
     /// complete.
     #[schemars(range(min = 1))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub depth: Option<u32>,
-    /// The reductions to use. By default, all.
+    /// The pruning rules to use. By default, all.
     #[serde(skip_serializing_if = "crate::is_default")]
     pub reductions: Reductions,
     /// The exact number of states that the search must find. This reveals a change that shrinks the search.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub states: Option<u64>,
-    /// The exact number of states without any reduction.
+    /// The exact number of states without any pruning.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unreduced: Option<u64>,
     /// The smallest number of times that each invariant must be exercised. Below it, the search fails.

@@ -1,9 +1,9 @@
-//! One step in a history that a search found.
+//! One step in a schedule that a search found.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// One step of a history: an event, and its random outcome.
+/// One step of a schedule: an event, and its random outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "Choice")] // The name in `scenario fields`.

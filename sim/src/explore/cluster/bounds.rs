@@ -4,7 +4,7 @@ use crate::explore::Budgets;
 use crate::scenario::Mistake;
 use crate::scenario::search::SearchBounds;
 
-/// The kinds of events that are limited in number for a whole history.
+/// The kinds of events that are limited in number for a whole schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Budget {
     Crashes,

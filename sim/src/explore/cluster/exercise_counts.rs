@@ -27,8 +27,8 @@ impl ExerciseCounts {
         Self { property_indices: property_indices.collect(), times: vec![0; properties.len()] }
     }
 
-    /// Adds the difference between the counts of a check before and after a step. Totals of whole histories would be
-    /// wrong: a state keeps the check of the history that reached it first, and a check whose memory has not changed is
+    /// Adds the difference between the counts of a check before and after a step. Totals of whole schedules would be
+    /// wrong: a state keeps the check of the schedule that reached it first, and a check whose memory has not changed is
     /// dropped with its counts.
     pub(super) fn add_difference<M: Machine>(
         &mut self,

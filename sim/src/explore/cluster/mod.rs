@@ -29,7 +29,7 @@
 //!
 //! **Fingerprints.** The fingerprint of a state is the sum of the fingerprints of its parts: nodes, messages, clients
 //! and checks. A step changes one node, so only a few parts are computed again. The checks are included because two
-//! histories with different memories in the checks are different.
+//! schedules with different memories in the checks are different.
 //!
 //! **Symmetry** between nodes is not used to reduce the search. The numbers of nodes matter: they order ballots, break
 //! ties between equal nodes, and decide which nodes are active or can crash. Only nodes whose timers never fire, and

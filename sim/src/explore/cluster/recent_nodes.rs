@@ -3,7 +3,7 @@
 //! Millions of states are combinations of far fewer states of single nodes, and nodes take most of a state's memory.
 //!
 //! Sharing must not change the states that a search visits. So checks are not shared: their fingerprints omit data of
-//! one history, such as counts. Nor are nodes if time passes: their fingerprints omit clocks and expired records.
+//! one schedule, such as counts. Nor are nodes if time passes: their fingerprints omit clocks and expired records.
 
 use crate::cluster::NodeState;
 use interregnum_core::Machine;

@@ -1,4 +1,4 @@
-//! Replays a history choice by choice and reports it like a run.
+//! Replays a schedule choice by choice and reports it like a run.
 //!
 //! Times in the report are only for display. Each choice takes one millisecond. If the search has beats of at least one
 //! millisecond, a beat takes its true time and each choice one microsecond.
@@ -24,7 +24,7 @@ use interregnum_core::{Machine, Span};
 const LONG_BEAT: Span = Span::millis(1);
 
 /// Replays the choices. If one of them is not possible, the result is inconclusive: another version of the system made
-/// the history.
+/// the schedule.
 pub(super) fn replay<S: ExplorableSystem>(
     system: &S,
     setup: &Setup<'_, S>,
@@ -82,7 +82,7 @@ fn apply_choices<S: ExplorableSystem>(
             StepResult::Wrong(SearchFailure::Unfit(why)) => return Observed::Inconclusive(why),
             StepResult::Same | StepResult::Beyond(_) => {
                 let why = format!(
-                    "choice {number} is not possible: the system has changed since the history was made, or it was \
+                    "choice {number} is not possible: the system has changed since the schedule was found, or it was \
                      made with other bounds"
                 );
                 return Observed::Inconclusive(why);

@@ -266,7 +266,7 @@ fn search_scenario<S: ExplorableSystem>(
 
 impl SearchReport {
     /// Compares the result with the scenario's expectation and returns the verdict with a reason. `expected_states` is
-    /// the number of states that the search must visit. If the scenario stores a history, it must be as long as the one
+    /// the number of states that the search must visit. If the scenario stores a schedule, it must be as long as the one
     /// found.
     #[must_use]
     pub fn judge(
@@ -285,7 +285,7 @@ impl SearchReport {
                 stored_length.filter(|stored| is_expected && *stored != found_length)
             {
                 let why =
-                    format!("found after {found_length} choices; the history has {stored_length}");
+                    format!("found after {found_length} choices; the schedule has {stored_length}");
                 return (Verdict::Failed, Some(why));
             }
             return match is_expected {

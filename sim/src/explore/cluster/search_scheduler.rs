@@ -23,7 +23,7 @@ pub(super) struct SearchScheduler<'s, 'r, M: Machine> {
     pub(super) effects: &'s mut StepEffects,
     /// The time that traces show.
     pub(super) now: TrueTime,
-    /// The observers of a run. They are only used when a history is replayed.
+    /// The observers of a run. They are only used when a schedule is replayed.
     pub(super) observers: Option<&'s mut Observers<'r, M>>,
     /// True if the bounds let time pass.
     pub(super) has_time: bool,

@@ -34,7 +34,7 @@ pub struct ClusterWorkspace<'r, M: Machine> {
     pub(super) effects: StepEffects,
     /// The time that traces show. It does not influence the search.
     pub(super) now: TrueTime,
-    /// The observers of a run. They are only used when a history is replayed.
+    /// The observers of a run. They are only used when a schedule is replayed.
     pub(super) observers: Option<Observers<'r, M>>,
     /// True if the bounds let time pass.
     has_time: bool,
