@@ -1,11 +1,12 @@
 //! Begins the calm phase: heals a set of nodes that can serve, and leaves all other nodes as they are.
 //!
 //! Faults of the other nodes become permanent, because a fault that always heals hides its consequences. For example, a
-//! node that receives nothing but still sends is harmless only if the healed nodes can serve in spite of it. There is
-//! one exception: faults that lose, duplicate or delay single messages end everywhere. So do slow disks, if the system has a
+//! node that receives nothing but still sends is harmless only if the healed nodes can serve in spite of it. There are
+//! exceptions: faults that lose, duplicate or delay single messages end everywhere. So do slow disks, if the system has a
 //! limit of its own for slowness. It may keep a slow leader, and the limits of the calm phase do not allow for that.
+//! Client programs also reach each server that could still lead.
 //!
-//! For the same reason, the calm phase cuts further links outside the healed nodes. Reports show these cuts as one more
+//! To show the consequences of faults, the calm phase cuts further links outside the healed nodes. Reports show these cuts as one more
 //! fault. If no fault has begun, the calm phase heals all nodes that it can and cuts nothing.
 
 use super::Run;
@@ -250,7 +251,7 @@ impl RunView<'_> {
     }
 
     /// Chooses the links that are cut in the calm phase. Heals the links between the healed nodes, or only those of the
-    /// hub if there is one. Other links that are cut stay cut. If a fault has begun, cuts a random share of the
+    /// hub if there is one. Most other links that are cut stay cut. If a fault has begun, cuts a random share of the
     /// remaining links too, except those of nodes that are spared from partitions.
     ///
     /// Each pair of nodes uses one random number, even if its link is healed. So the choice for one link does not
@@ -287,7 +288,7 @@ impl RunView<'_> {
                 }
             }
         }
-        connect_clients_to_possible_leaders(&mut cut, &kinds, healed);
+        self.connect_clients_to_possible_leaders(&mut cut, &kinds, healed);
         let mut still_cut = Vec::new();
         let mut newly_cut = Vec::new();
         for from in all_nodes.iter() {
@@ -308,32 +309,56 @@ impl RunView<'_> {
         CalmCuts { all, new: cut_links }
     }
 
+    /// Most servers only redirect their clients to the leader, so a client program that cannot reach the leader would blame a
+    /// correct cluster. A link stays cut if its fault has no length, because only the author of a scenario writes such a fault.
+    fn connect_clients_to_possible_leaders(
+        &self,
+        cut: &mut BTreeSet<(NodeId, NodeId)>,
+        kinds: &[NodeKind],
+        healed: NodeSet,
+    ) {
+        // The only program among the services is the node of the commands.
+        let mut clients = NodeKind::services(kinds).intersection(self.system.program_nodes());
+        for kind in kinds.iter().filter(|kind| kind.is_client) {
+            clients = clients.union(kind.nodes);
+        }
+        let runs = |index| self.cluster.is_up(index) && !self.cluster.is_paused(index);
+        let computers = self.cluster.computers();
+        let running = computers.iter().filter(|node| self.cluster.processes_of(*node).all(runs));
+        let leaders = possible_leaders(cut, kinds, healed, running.collect());
+        let joins = |client, server| clients.contains(client) && leaders.contains(server);
+        cut.retain(|&(from, to)| {
+            let fault = self.network.cutting_fault(from, to);
+            let has_no_end = |index| self.plan.faults[index as usize].fault.lasts.is_none();
+            fault.is_some_and(has_no_end) || !(joins(from, to) || joins(to, from))
+        });
+    }
+
     fn next_fault_index(&self) -> u32 {
         u32::try_from(self.plan.faults.len()).unwrap_or(u32::MAX)
     }
 }
 
-/// A server that is not healed can lead while it exchanges messages with a healed peer. Most servers then only redirect their
-/// clients to that leader, so a client program that cannot reach it would blame a correct cluster.
-fn connect_clients_to_possible_leaders(
-    cut: &mut BTreeSet<(NodeId, NodeId)>,
+/// Returns the running servers that are not healed, but exchange messages with enough running peers to lead a healed one.
+fn possible_leaders(
+    cut: &BTreeSet<(NodeId, NodeId)>,
     kinds: &[NodeKind],
     healed: NodeSet,
-) {
-    let clients = kinds.iter().filter(|kind| kind.is_client).flat_map(|kind| kind.nodes.iter());
-    let clients = healed.intersection(clients.collect());
-    for kind in kinds.iter().filter(|kind| !kind.is_client) {
-        for server in kind.nodes.difference(healed).iter() {
-            let is_linked = |peer| !cut.contains(&(server, peer)) && !cut.contains(&(peer, server));
-            if !kind.nodes.intersection(healed).iter().any(is_linked) {
-                continue;
-            }
-            for client in clients.iter() {
-                cut.remove(&(client, server));
-                cut.remove(&(server, client));
+    running: NodeSet,
+) -> NodeSet {
+    let mut leaders = NodeSet::EMPTY;
+    for kind in kinds {
+        let candidates = kind.nodes.intersection(running.union(healed));
+        for server in candidates.difference(healed).iter() {
+            let is_linked =
+                |peer: &NodeId| !cut.contains(&(server, *peer)) && !cut.contains(&(*peer, server));
+            let voters: NodeSet = candidates.iter().filter(is_linked).collect();
+            if voters.len() >= kind.needed && !voters.intersection(healed).is_empty() {
+                leaders.insert(server);
             }
         }
     }
+    leaders
 }
 
 fn set_of(node: NodeId) -> NodeSet {
@@ -461,21 +486,18 @@ mod tests {
     }
 
     #[test]
-    fn clients_reach_a_server_that_is_not_healed_only_if_it_can_lead() {
-        let mut clients = NodeKind::new("client", set(&[3]));
-        clients.is_client = true;
-        let kinds = [NodeKind::new("db", set(&[0, 1, 2])), clients];
-        let links = |pairs: &[(u8, u8)]| {
-            BTreeSet::from_iter(pairs.iter().map(|(from, to)| (NodeId(*from), NodeId(*to))))
+    fn a_server_that_is_not_healed_can_lead_only_if_it_runs_and_reaches_a_quorum() {
+        let all = set(&[0, 1, 2, 3, 4]);
+        let leaders = |cut: &[(u8, u8)], running: NodeSet| {
+            let cut = cut.iter().map(|(from, to)| (NodeId(*from), NodeId(*to))).collect();
+            possible_leaders(&cut, &[NodeKind::new("db", all)], set(&[0, 1, 2]), running)
         };
-        let remaining = |pairs: &[(u8, u8)]| {
-            let mut cut = links(pairs);
-            connect_clients_to_possible_leaders(&mut cut, &kinds, set(&[0, 1, 3]));
-            cut
-        };
-        assert_eq!(remaining(&[(0, 2), (2, 3), (3, 2)]), links(&[(0, 2)]));
-        let without_peers = [(0, 2), (2, 1), (2, 3), (3, 2)];
-        assert_eq!(remaining(&without_peers), links(&without_peers));
+        assert_eq!(leaders(&[], all), set(&[3, 4]));
+        assert_eq!(leaders(&[], set(&[4])), set(&[4]));
+        let few_peers = [(0, 4), (4, 1)];
+        assert_eq!(leaders(&few_peers, all), set(&[3, 4]));
+        assert_eq!(leaders(&few_peers, set(&[4])), NodeSet::EMPTY);
+        assert_eq!(leaders(&[(0, 4), (4, 1), (2, 4)], all), set(&[3]));
     }
 
     #[test]
