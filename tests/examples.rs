@@ -193,6 +193,7 @@ fn all_workflows_use_the_same_versions_of_actions() {
         include_str!("../examples/scenarios/.github/workflows/nightly.yml"),
         include_str!("../examples/template/.github/workflows/test.yml"),
         include_str!("../examples/template/.github/workflows/nightly.yml"),
+        include_str!("../examples/programs/torchrun/.github/workflows/fuzz.yml"),
         include_str!("../docs/examples/fuzz.yml"),
         include_str!("../docs/reports.md"),
     ];

@@ -1,10 +1,13 @@
 """Compares each step of the job with a run without faults. Its answer to an event is the line that the rank prints."""
 
 import json
+import os
 import socketserver
 import threading
 from pathlib import Path
 from typing import Any
+
+MAX_LOST_STEPS = int(os.environ["MAX_LOST_STEPS"])
 
 Event = dict[str, Any]
 
@@ -13,39 +16,41 @@ class Checker:
     def __init__(self) -> None:
         # For each rank, the steps of the run without faults. Step 1 has the index 0.
         self.reference: dict[int, list[Event]] = {}
-        for path in Path().glob("rank-*/reference.jsonl"):
+        for path in Path.home().glob("rank-*/reference.jsonl"):
             rank = int(path.parent.name.removeprefix("rank-"))
             lines = path.read_text().splitlines()
             self.reference[rank] = [json.loads(line) for line in lines]
-        # For each rank, the step from which its last start continued, and the last step since then.
-        self.starts: dict[int, int] = {}
-        self.steps: dict[int, int] = {}
-        self.last_step = 0
+        self.highest_steps = dict.fromkeys(self.reference, 0)
 
-    def continues(self, rank: int, step: int) -> str:
-        self.starts[rank] = step
-        self.steps[rank] = step
-        return f"rank {rank} continues from step {step}; lost steps: {max(self.last_step - step, 0)}"
+    def answer(self, event: Event) -> str:
+        rank = event["rank"]
+        if rank not in self.reference:
+            return f"check failed: the run without faults has no rank {rank}; raise `--nproc-per-node`"
+        if event["event"] == "continues":
+            return self.continues(rank, event["start"])
+        return self.trained(rank, event)
+
+    def continues(self, rank: int, start: int) -> str:
+        lost = max(self.highest_steps[rank] - start, 0)
+        line = f"rank {rank} continues from step {start}; lost steps: {lost}"
+        if lost > MAX_LOST_STEPS:
+            return f"check failed: {line}, but MAX_LOST_STEPS is {MAX_LOST_STEPS}"
+        return line
 
     def trained(self, rank: int, event: Event) -> str:
         step = event["step"]
-        start = self.starts[rank]
         steps = self.reference[rank]
-        if step == start + 1 and len(set(self.starts.values())) > 1:
-            starts = [f"rank {it} from step {at}" for it, at in self.starts.items()]
-            return f"error: the ranks continue from different checkpoints: {', '.join(starts)}"
-        if step != self.steps[rank] + 1:
-            return (
-                f"error: rank {rank} goes from step {self.steps[rank]} to step {step}"
-            )
         if step > len(steps):
-            return f"error: the run without faults has only {len(steps)} steps; raise REFERENCE_STEPS"
+            return f"check failed: the run without faults has only {len(steps)} steps; raise REFERENCE_STEPS"
+        failure = f"check failed: after continuing from step {event['start']}"
         if event["batch"] != steps[step - 1]["batch"]:
-            return f"error: after continuing from step {start}, step {step} gets another batch than without faults"
+            return f"{failure}, step {step} gets another batch than without faults"
         if event["weights"] != steps[step - 1]["weights"]:
-            return f"error: after continuing from step {start}, step {step} gives other weights than without faults"
-        self.steps[rank] = step
-        self.last_step = step
+            return f"{failure}, step {step} gives other weights than without faults"
+        # Only a new step counts as progress. Otherwise a job that restarts for ever would pass.
+        if step <= self.highest_steps[rank]:
+            return f"rank {rank} has repeated step {step}"
+        self.highest_steps[rank] = step
         return f"rank {rank} has trained step {step}"
 
 
@@ -59,12 +64,8 @@ class Handler(socketserver.StreamRequestHandler):
         # The rank may have crashed before it sent its event.
         if not line.endswith(b"\n"):
             return
-        event = json.loads(line)
         with lock:
-            if event["event"] == "continues":
-                answer = checker.continues(event["rank"], event["step"])
-            else:
-                answer = checker.trained(event["rank"], event)
+            answer = checker.answer(json.loads(line))
         self.wfile.write(answer.encode() + b"\n")
 
 

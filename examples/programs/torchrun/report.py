@@ -1,4 +1,7 @@
-"""The calls with which a training script tells `checker.py` what it does."""
+"""The calls with which a training script tells `checker.py` what it does.
+
+Outside of a test, they do nothing.
+"""
 
 import contextlib
 import hashlib
@@ -7,61 +10,89 @@ import os
 import socket
 import sys
 from collections.abc import Iterable, Iterator
+from pathlib import Path
 
 import torch
+import torch.distributed as dist
 
 # Only the run without faults has this variable. That run writes its steps to files, and ends after so many steps.
 REFERENCE_STEPS = int(os.environ.get("REFERENCE_STEPS", "0"))
-RANK = int(os.environ["RANK"])
+# Only the runs with faults have this host name.
+CHECKER = os.environ.get("CHECKER")
+RANK = int(os.environ.get("RANK", "0"))
 
 if REFERENCE_STEPS:
     # All ranks of that run are on one node, so each needs a folder of its own for its checkpoints.
-    os.mkdir(f"rank-{RANK}")
-    os.chdir(f"rank-{RANK}")
+    folder = Path.home() / f"rank-{RANK}"
+    folder.mkdir(exist_ok=True)
+    os.chdir(folder)
+
+# The step from which this process has continued, and the last step since then.
+start: int | None = None
+last_step = 0
 
 
 @contextlib.contextmanager
 def loading(path: str) -> Iterator[None]:
-    """Fails the test if the block cannot load a checkpoint. Otherwise torchrun would only restart the script for ever."""
+    """Fails the test if the block raises an exception. Otherwise torchrun would only restart the script for ever."""
     try:
         yield
     except Exception as error:
-        size = os.path.getsize(path)
-        print(f"error: {path} has {size} bytes, and cannot be loaded: {error!r}")
+        size = os.path.getsize(path) if os.path.exists(path) else 0
+        fail(f"{path} has {size} bytes, and cannot be loaded: {error!r}")
         raise
 
 
 def continues(step: int) -> None:
-    """Reports the last step that the loaded checkpoint contains, or 0. Call it before the first step of each start."""
-    if not REFERENCE_STEPS:
-        print(ask_checker({"event": "continues", "step": step}))
+    """Reports the last step that the loaded checkpoint contains, or 0. All ranks must call it at each start."""
+    global start, last_step
+    start = step
+    last_step = step
+    if not CHECKER:
+        return
+    steps = [step] * dist.get_world_size()
+    dist.all_gather_object(steps, step)
+    if len(set(steps)) > 1:
+        fail(f"the ranks continue from different checkpoints, of the steps {steps}")
+    ask_checker({"event": "continues", "start": step})
 
 
 def trained(step: int, batch: torch.Tensor, model: torch.nn.Module) -> None:
     """Reports a step, counted from 1, after the optimizer has changed the weights."""
-    event = {
-        "event": "trained",
-        "step": step,
-        "batch": digest([batch]),
-        "weights": digest(model.parameters()),
-    }
-    if not REFERENCE_STEPS:
-        print(ask_checker(event))
+    global last_step
+    if not CHECKER and not REFERENCE_STEPS:
+        return
+    if start is None:
+        fail(f"rank {RANK} has not called `report.continues` before its first step")
+    elif step != last_step + 1:
+        fail(f"rank {RANK} goes from step {last_step} to step {step}")
+    last_step = step
+    result = {"batch": digest([batch]), "weights": digest(model.parameters())}
+    if CHECKER:
+        ask_checker({"event": "trained", "start": start, "step": step, **result})
         return
     with open("reference.jsonl", "a") as file:
-        print(json.dumps(event), file=file)
+        print(json.dumps(result), file=file)
     if step == REFERENCE_STEPS:
-        torch.distributed.destroy_process_group()
+        dist.destroy_process_group()
         sys.exit()
 
 
 def digest(tensors: Iterable[torch.Tensor]) -> str:
-    values = [tensor.tolist() for tensor in tensors]
-    return hashlib.sha256(repr(values).encode()).hexdigest()[:12]
+    hashed = hashlib.sha256()
+    for tensor in tensors:
+        hashed.update(tensor.detach().flatten().view(torch.uint8).numpy().tobytes())
+    return hashed.hexdigest()[:12]
 
 
-def ask_checker(event: dict[str, object]) -> str:
-    """Waits for the answer, so that the checker gets the events of all ranks in their true order."""
-    with socket.create_connection(("checker-0", 7000)) as connection:
+def fail(message: str) -> None:
+    """Prints a line that `never_prints` in `programs.json` forbids."""
+    if CHECKER:
+        print(f"check failed: {message}")
+
+
+def ask_checker(event: dict[str, object]) -> None:
+    with socket.create_connection((CHECKER, 7000)) as connection:
         connection.sendall(json.dumps({"rank": RANK, **event}).encode() + b"\n")
-        return connection.makefile().readline().rstrip()
+        answer = connection.makefile().readline().rstrip()
+    print(answer or "check failed: the checker has not answered; see its log")

@@ -37,7 +37,7 @@ def save(state: State) -> None:
 
 def load_newest(initial: State) -> State:
     own = initial
-    if os.path.exists(CHECKPOINT):
+    if os.path.exists(CHECKPOINT) and BUG != "starts-over":
         with report.loading(CHECKPOINT):
             own = torch.load(CHECKPOINT)
     if BUG == "loads-own-checkpoint":
@@ -77,7 +77,8 @@ def main() -> None:
         sampler.set_state(state["sampler"])
     report.continues(step)
 
-    parallel_model = DistributedDataParallel(model)
+    # Without this option, the first step of each start adds the gradients of three or more ranks in another order.
+    parallel_model = DistributedDataParallel(model, find_unused_parameters=True)
     while True:
         step += 1
         shape = (dist.get_world_size(), BATCH_SIZE)
@@ -89,6 +90,8 @@ def main() -> None:
         torch.nn.functional.mse_loss(outputs, targets[batch]).backward()
         optimizer.step()
         report.trained(step, batch, model)
+        if BUG == "hangs-after-restart" and 0 < state["step"] <= step - 5:
+            time.sleep(3600)
         if step % STEPS_PER_CHECKPOINT == 0:
             save(current_state(step))
 
