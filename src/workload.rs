@@ -172,7 +172,7 @@ impl Nodes {
         match self {
             Self::Module { .. } => format!("A module serves {workload} under random faults"),
             Self::Programs(_) if workload == NO_WORKLOAD => {
-                "Real programs pass their checks under random faults".to_owned()
+                "Real programs and their checks under random faults".to_owned()
             }
             Self::Programs(_) => format!("Real programs serve {workload} under random faults"),
             Self::ProgramsWithoutFaults => "Real programs run without faults".to_owned(),

@@ -552,7 +552,7 @@ fn the_page_of_a_campaign_links_to_its_findings() {
             assert!(folder.join(path).is_file(), "{path}");
         }
         assert!(
-            page.contains("found a planted one in 1 of 1 system") && page.contains("fuzz.json")
+            page.contains("found a planted bug in 1 of 1 system") && page.contains("fuzz.json")
         );
         assert!(!summary.contains("cut short"), "{summary}");
     }

@@ -50,7 +50,7 @@ With --exit-code, and for every campaign, the exit code is the stored verdict:
   0   passed
   1   failed
   2   bad usage or bad input
-  3   inconclusive, or a part is missing or was interrupted
+  3   inconclusive, or a shard is missing or was interrupted
   4   nothing ran
   70  the simulator could not go on";
 
@@ -307,8 +307,8 @@ pub(crate) struct AuditArgs {
     /// Search every order of events instead of running seeds. Only for planted bugs that a small search can find.
     #[arg(long, conflicts_with = "seeds")]
     pub(crate) explore: bool,
-    /// Disable this reduction of the search; may be given several times.
-    #[arg(long, value_enum, requires = "explore", value_name = "REDUCTION")]
+    /// Disable this pruning rule of the search; may be given several times.
+    #[arg(long, value_enum, requires = "explore", value_name = "RULE")]
     pub(crate) without: Vec<SearchReduction>,
     /// The most seeds for each planted bug, counted from 0.
     #[arg(long, default_value_t = 2_000, value_name = "N", value_parser = parse_seed_count)]

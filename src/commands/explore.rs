@@ -265,7 +265,7 @@ fn disable(reduction: SearchReduction, reductions: &mut Reductions) {
     } = false;
 }
 
-/// Returns the scenario that a search is judged by. Without the reduction `urgent_first`, a schedule may leave out steps
+/// Returns the scenario that a search is judged by. Without the pruning rule `urgent_first`, a schedule may leave out steps
 /// that the stored one contains. So it may be shorter than the stored one, but not longer. Only `audit --explore`
 /// searches scenarios with a stored schedule.
 fn expected_scenario(

@@ -309,3 +309,26 @@ fn the_stories_of_a_pass_and_of_a_failure_tell_the_chosen_lines() {
         assert!(code == 1 || !printed.contains("idle"), "{printed}");
     }
 }
+
+#[test]
+fn a_node_that_resumes_just_before_the_failure_of_another_is_told() {
+    let old = server("old", "(sleep 2; echo steps down) &");
+    let new = server("new", "(sleep 6.2; echo panic) &");
+    let new = with(new, json!({ "never_prints": ["^panic"] }));
+    let pause = json!({ "at": "1s", "for": "5s", "pause": { "target": "old" } });
+    let scenario = json!({ "faults": [pause], "duration": "7s" });
+    let printed = Folder::with_commands(json!([old, new]), &[]).run_with(2, scenario, 1);
+    assert_has(&printed, "old-0 resumes");
+    assert_has(&printed, "old-0 | steps down");
+}
+
+#[test]
+fn a_story_says_that_a_second_holder_of_a_role_is_paused() {
+    let script = "(sleep $(({index} * 3)); echo leads; sleep 2; echo follows) &";
+    let role = json!({ "begins": "^leads", "ends": "^follows", "unique": true });
+    let db = with(server("db", script), json!({ "count": 2, "roles": { "master": role } }));
+    let pause = json!({ "at": "1s", "for": "5s", "pause": { "target": "db-0" } });
+    let scenario = json!({ "faults": [pause], "duration": "7s" });
+    let printed = Folder::with_commands(json!([db]), &[]).run_with(2, scenario, 0);
+    assert_has(&printed, "db-1 leads as master, while db-0, which is paused, keeps the role too");
+}

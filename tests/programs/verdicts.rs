@@ -86,6 +86,9 @@ fn a_program_outside_the_folder_of_the_file_is_refused_with_advice() {
     folder.write("inner/p.json", json!({ "version": 1, "servers": [server] }));
     let printed = folder.run("run --programs inner/p.json", 2);
     assert_has(&printed.stderr, "a node sees only the files inside `{here}`");
+    let mounted = with(server, json!({ "mounts": { "/outer.sh": "../outer.sh" } }));
+    folder.write("inner/p.json", json!({ "version": 1, "servers": [mounted] }));
+    folder.run("scenario new s.json --programs inner/p.json", 0);
 }
 
 #[test]

@@ -110,7 +110,11 @@ fn offers_of_leaders<'c>(
             }
             if overlap_ns >= MIN_OUTAGE_NS {
                 let length = format_length(overlap_ns);
-                moment.what += &format!(", while {holder} keeps the role too for {length}");
+                let is_paused = cause.is_some_and(|(index, _)| {
+                    causes.is_pause_at(index, from_ns, nodes_of(previous))
+                });
+                let state = if is_paused { ", which is paused," } else { "" };
+                moment.what += &format!(", while {holder}{state} keeps the role too for {length}");
             } else if cause.is_none_or(|(_, is_sure)| !is_sure) {
                 match &previous.ended {
                     Some((at_ns, why)) if *at_ns < end_ns => {

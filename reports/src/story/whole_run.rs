@@ -35,6 +35,14 @@ impl Causes<'_, '_> {
         self.0[index].moment.at_ns
     }
 
+    /// Returns true if this cause keeps one of these nodes paused at this time.
+    pub(super) fn is_pause_at(&self, index: usize, at_ns: u64, nodes: NodeSet) -> bool {
+        let offer = &self.0[index];
+        offer.fault.is_some_and(|traced| traced.fault.pause.is_some())
+            && offer.moment.until_ns.is_none_or(|until_ns| at_ns < until_ns)
+            && !offer.nodes.intersection(nodes).is_empty()
+    }
+
     /// Returns the fault that best explains what happens to these nodes at this time, and true if it has stopped one of them or
     /// cut it off.
     pub(super) fn at(&self, at_ns: u64, nodes: NodeSet) -> Option<(usize, bool)> {

@@ -261,7 +261,13 @@ impl Words<'_> {
     }
 
     pub(super) fn term(self, lane: &RoleLane, term: &HolderTerm, verb: &str) -> String {
-        let role = if lane.name == "leader" { String::new() } else { format!(" {}", lane.name) };
+        // Most single words name the holder, such as `master`. Several words name what it leads, such as `role 0`.
+        let role = match lane.name.as_str() {
+            "leader" => String::new(),
+            "log" => " the log".to_owned(),
+            name if name.contains(' ') => format!(" {name}"),
+            name => format!(" as {name}"),
+        };
         let detail = term.holder_and_detail().1.map(|detail| format!(" in {detail}"));
         format!("{} {verb}{role}{}", self.holder(term), detail.unwrap_or_default())
     }

@@ -263,7 +263,7 @@ fn self_test(campaign: &CampaignResults) -> Option<Text> {
     let tone = if found > 0 && found == proofs.len() { Tone::Good } else { Tone::Untested };
     let systems = format_count(proofs.len() as u64, "system");
     let text = format!(
-        "Self-test: these runs can find bugs, because they found a planted one in {found} of {systems} ({names}){untested}"
+        "Self-test: these runs have found a planted bug in {found} of {systems} ({names}){untested}"
     );
     let text =
         if found == 0 { format!("Self-test: no planted bug was found{untested}") } else { text };

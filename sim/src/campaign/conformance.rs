@@ -194,16 +194,16 @@ fn check_planted_bug(
     let LoadedScenario { scenario, prepared, .. } =
         load_scenario(text.as_bytes(), registry).map_err(|mistakes| join_messages(&mistakes))?;
     if scenario.mutant.as_deref() != Some(planted_bug.id) || scenario.choices.is_none() {
-        return Err("the scenario of its search contains no history".to_owned());
+        return Err("the scenario of its search contains no schedule".to_owned());
     }
     let judgement = judge(&scenario, &prepared.run(0));
     match judgement.verdict {
         Verdict::Passed => Ok(()),
-        _ => Err(format!("its history: {:?}", judgement.reasons)),
+        _ => Err(format!("its schedule: {:?}", judgement.reasons)),
     }
 }
 
-/// Reads a scenario file, and searches it if it is a small model. The search is repeated with each reduction disabled,
+/// Reads a scenario file, and searches it if it is a small model. The search is repeated with each pruning rule disabled,
 /// and must reach the same decisions.
 fn check_file(registry: &Registry, text: &str, pool: &ThreadPool) -> Result<(), String> {
     let loaded =

@@ -262,7 +262,7 @@ impl<'s> CampaignPlan<'s> {
         }
     }
 
-    /// Returns a hash of everything that identifies the campaign. Its length is not shard of that.
+    /// Returns a hash of everything that identifies the campaign. Its length is not part of that.
     fn identity(&self, first_seed: u64) -> Fingerprint {
         let hashes: String = self.scenarios[..self.given_count]
             .iter()

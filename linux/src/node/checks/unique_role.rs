@@ -197,7 +197,7 @@ impl UniqueRole {
         if self.allowed_overlap > Span::ZERO {
             when += &format!("; `overlap` allows {}", self.allowed_overlap);
         } else if !self.has_rivals() {
-            when += "; if a holder needs that time to notice its loss, allow it with `overlap`";
+            when += "; that is a bug, unless a holder only learns late of its loss, which `overlap` can allow";
         }
         self.fail(overlap.rivals, &when, report);
     }

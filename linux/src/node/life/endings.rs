@@ -85,8 +85,9 @@ impl Process {
             if self.has_worked_as_client() {
                 return self.fail(what + " before any fault", cx);
             }
-            // A new version may need what the old one could do without.
-            if !self.is_ready && !with_run(|run| run.has_upgrade()) {
+            // A restarted program may count as ready before it has read its files. A new version may need what the old one
+            // could do without.
+            if (!self.is_ready || cx.life().0 > 1) && !with_run(|run| run.has_upgrade()) {
                 let harmless = with_node(self.node(), |it| it.harmless_shortfalls().clone());
                 self.kernel.shortfalls.forget(&harmless);
             }

@@ -158,7 +158,7 @@ impl ProgramReader<'_> {
                     &format!("{path}.command[0]"),
                     format!("`{}` does not exist", real.display()),
                 );
-            } else if rest.starts_with("..") && !Path::new("/").join(rest).exists() {
+            } else if rest.strip_prefix("..").is_ok_and(|outside| !may_see(program, outside)) {
                 self.report(
                     &format!("{path}.command[0]"),
                     "a node sees only the files inside `{here}`; leave out `{here}/`, or use `mounts`",
@@ -226,4 +226,11 @@ impl ProgramReader<'_> {
             self.hashes.insert(path.to_owned(), hash);
         }
     }
+}
+
+/// Returns true if a node may have a file at this path, which is relative to its `/`.
+fn may_see(program: &Program, relative: &Path) -> bool {
+    let path = Path::new("/").join(relative);
+    let is_mounted = program.mounts.keys().any(|seen| path.starts_with(seen));
+    is_mounted || program.container.root.is_some() || path.exists()
 }

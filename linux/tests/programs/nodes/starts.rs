@@ -21,11 +21,13 @@ fn a_slow_start_needs_a_higher_limit() {
 #[test]
 #[ignore = "needs several seconds (.ci/run)"]
 fn a_failed_restart_does_not_blame_what_the_first_start_has_lacked_too() {
-    let script = "cat /sys/class/net/eth0/speed; mkdir once || exit; echo ready; sleep 1000";
-    let test = Process::nodes(1, shell(script).ready_when_prints("^ready"));
-    let test = test.faults([during(Fault::crash(0.into()), 100, 100)]);
-    let message = failure(test, &["exits with status 1"]);
-    assert!(!message.contains("lacked `/sys"), "{message}");
+    for start in ["mkdir once || exit; echo ready", "echo ready; sleep 0.01; mkdir once || exit"] {
+        let script = format!("cat /sys/class/net/eth0/speed; {start}; sleep 1000");
+        let test = Process::nodes(1, shell(&script).ready_when_prints("^ready"));
+        let test = test.faults([during(Fault::crash(0.into()), 100, 100)]);
+        let message = failure(test, &["exits with status 1"]);
+        assert!(!message.contains("lacked `/sys"), "{message}");
+    }
 }
 
 #[test]

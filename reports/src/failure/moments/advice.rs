@@ -90,8 +90,9 @@ impl<'s> FailureStory<'s, '_> {
         if !is_likely_cause {
             return vec![format!("To rule out the loss in `{path}`, add that file to {field}.")];
         }
-        let mut advice =
-            format!("If that loss is the cause, add the file to {field} to search on.");
+        let mut advice = format!(
+            "If that loss is the cause, add the file to {field} to look for other failures."
+        );
         if failure.losses.len() > MAX_LOSSES {
             advice += " If the lost files are from the setup, `settles_for` syncs them all.";
         }

@@ -87,6 +87,7 @@ impl FailureStory<'_, '_> {
         let faults = self.rank_faults(&has_losses);
         for index in &faults {
             self.offer_trigger(*index, lines);
+            self.offer_resumption(*index, lines);
             if has_losses(&self, &self.offers[*index]) {
                 self.offer_losses(*index);
             }
@@ -309,6 +310,27 @@ impl FailureStory<'_, '_> {
         for (_, earlier) in lines.offers.range(..=index) {
             self.offers[*earlier].place = 0;
         }
+        Some(())
+    }
+
+    /// Offers the end of a pause shortly before the evidence, and the next line of that node. A node that resumes acts on
+    /// outdated knowledge, so it may have caused the failure of other nodes.
+    fn offer_resumption(&mut self, fault: usize, lines: &mut Lines<'_>) -> Option<()> {
+        let pause = &self.offers[fault];
+        pause.fault?.fault.pause.as_ref()?;
+        let nodes = pause.nodes;
+        let end_ns = pause.moment.until_ns?;
+        let evidence_ns = self.times.iter().find(|it| (end_ns..end_ns + NEAR_NS).contains(it))?;
+        let period = end_ns..=*evidence_ns;
+        for offer in &mut self.offers {
+            let is_end = offer.moment.kind == MomentKind::Repair && offer.moment.at_ns == end_ns;
+            if is_end && offer.nodes == nodes {
+                offer.raise_to(RELATED);
+            }
+        }
+        let next = lines
+            .indices(|it| nodes.contains(it.node) && it.is_printed && period.contains(&it.at_ns));
+        self.offer_line(*next.first()?, RELATED, lines);
         Some(())
     }
 

@@ -35,7 +35,7 @@ impl ScenarioSummary {
         }
         let mut measures = Distributions::measures_of(system, outcome);
         // A system's own share, such as the goodput of a job, says more than the waits of its clients.
-        if measured.counts.contains_key("calls")
+        if measured.counts.get("calls").is_some_and(|count| *count > 0)
             && measures.iter().all(|measure| measure.unit != MeasureUnit::Ppm)
             && let Some(ppm) = measured.availability_ppm()
         {

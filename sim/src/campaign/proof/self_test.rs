@@ -26,7 +26,7 @@ pub struct SelfTest<'t> {
     pub scenarios: &'t [LoadedScenario],
     /// The first seed of the campaign.
     pub first_seed: u64,
-    /// The part of the campaign.
+    /// The shard of the campaign.
     pub shard: Shard,
     /// The effort of the campaign's reductions.
     pub effort: Effort,

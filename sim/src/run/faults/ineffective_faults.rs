@@ -53,7 +53,9 @@ pub(super) fn explain(
             return format!("`{}` was not reached{times} while the fault waited", when.seam);
         }
         _ if planned.action.is_command() => "no running node of its target has the command",
-        _ if fault.partition.is_some() => "its targets gave no link to cut",
+        _ if fault.partition.is_some() => {
+            "its target matched no node or all nodes, so there was no link to cut"
+        }
         _ => "no node matched its target",
     };
     reason.to_owned()
