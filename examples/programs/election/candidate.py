@@ -1,4 +1,4 @@
-"""Stands for election over Redis. The leader writes to the store, with the fencing token of its term."""
+"""A candidate in an election over Redis. The leader writes to the store, with the fencing token of its term."""
 
 import os
 import socket
@@ -8,7 +8,7 @@ import redis
 
 NAME = socket.gethostname()
 LEASE_MS = 3000
-# A later reply may be about a lease that has almost run out.
+# Slower replies are ignored, because the lease may be nearly over by then.
 LONGEST_REPLY_SECONDS = 1
 
 ACQUIRE = """
