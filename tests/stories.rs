@@ -65,7 +65,8 @@ fn a_shortened_story_keeps_the_longest_time_without_a_leader() {
 #[test]
 fn a_story_tells_when_two_nodes_have_a_role() {
     let text = output(&["run", "scenarios/paxos/deposed.json"]);
-    assert!(text.contains("n3 leads, while n4 keeps the role too for 1.4"), "{text}");
+    let words = "n3 leads, while n4, which is paused, keeps the role too for 1.4";
+    assert!(text.contains(words), "{text}");
 }
 
 #[test]

@@ -81,12 +81,12 @@ fn the_printed_log_has_all_lines_of_a_preparation() {
 fn a_program_outside_the_folder_of_the_file_is_refused_with_advice() {
     let folder = one_server("", json!({}));
     fs::create_dir(folder.0.path().join("inner")).unwrap();
-    folder.write("outer.sh", "#!/bin/sh");
-    let server = json!({ "name": "db", "command": ["{here}/../outer.sh"] });
+    fs::copy("/bin/sh", folder.0.path().join("outer")).unwrap();
+    let server = json!({ "name": "db", "command": ["{here}/../outer"] });
     folder.write("inner/p.json", json!({ "version": 1, "servers": [server] }));
     let printed = folder.run("run --programs inner/p.json", 2);
     assert_has(&printed.stderr, "a node sees only the files inside `{here}`");
-    let mounted = with(server, json!({ "mounts": { "/outer.sh": "../outer.sh" } }));
+    let mounted = with(server, json!({ "mounts": { "/outer": "../outer" } }));
     folder.write("inner/p.json", json!({ "version": 1, "servers": [mounted] }));
     folder.run("scenario new s.json --programs inner/p.json", 0);
 }

@@ -68,5 +68,5 @@ fn a_required_role_must_have_a_holder_soon_after_the_faults() {
         Process::nodes(1, program).faults([crash]).lasting(Span::secs(13))
     };
     test(15).assert_holds(0..1);
-    failure(test(5), &["has the role `leader`", "the limit is 5s"]);
+    failure(test(5), &["`required: leader`", "not true within 5s after the faults"]);
 }
