@@ -89,6 +89,13 @@ fn a_program_outside_the_folder_of_the_file_is_refused_with_advice() {
     let mounted = with(server, json!({ "mounts": { "/outer": "../outer" } }));
     folder.write("inner/p.json", json!({ "version": 1, "servers": [mounted] }));
     folder.run("scenario new s.json --programs inner/p.json", 0);
+
+    // In a node, each further `..` stays at the root.
+    fs::create_dir(folder.0.path().join("inner/deeper")).unwrap();
+    let mounts = json!({ "/outer": "../../outer" });
+    let server = json!({ "name": "db", "command": ["{here}/../../outer"], "mounts": mounts });
+    folder.write("inner/deeper/p.json", json!({ "version": 1, "servers": [server] }));
+    folder.run("scenario new deeper.json --programs inner/deeper/p.json", 0);
 }
 
 #[test]

@@ -158,7 +158,7 @@ impl ProgramReader<'_> {
                     &format!("{path}.command[0]"),
                     format!("`{}` does not exist", real.display()),
                 );
-            } else if rest.strip_prefix("..").is_ok_and(|outside| !may_see(program, outside)) {
+            } else if rest.starts_with("..") && !may_see(program, &name) {
                 self.report(
                     &format!("{path}.command[0]"),
                     "a node sees only the files inside `{here}`; leave out `{here}/`, or use `mounts`",
@@ -228,9 +228,11 @@ impl ProgramReader<'_> {
     }
 }
 
-/// Returns true if a node may have a file at this path, which is relative to its `/`.
-fn may_see(program: &Program, relative: &Path) -> bool {
-    let path = Path::new("/").join(relative);
+/// Returns true if a node may have a file at this absolute path, which can contain `..`.
+fn may_see(program: &Program, absolute: &Path) -> bool {
+    let path = path_in_node(absolute);
+    let is_first_file = program.files.contains_key(&path);
+    let path = Path::new(&path);
     let is_mounted = program.mounts.keys().any(|seen| path.starts_with(seen));
-    is_mounted || program.container.root.is_some() || path.exists()
+    is_first_file || is_mounted || program.container.root.is_some() || path.exists()
 }
