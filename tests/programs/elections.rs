@@ -182,3 +182,36 @@ fn a_healed_server_need_not_serve_while_it_is_cut_off_from_a_possible_leader() {
     assert_has(&run(json!([1, 2, 3]), 0), "no `read` that preferred db-1");
     assert_has(&run(json!([0, 1, 2, 3]), 3), "the system may be at fault");
 }
+
+#[test]
+fn the_calm_phase_lets_a_client_reach_a_possible_leader_unless_the_cut_has_no_end() {
+    // Nothing listens on that port, so a refusal shows that the link works.
+    let script = r#"use IO::Socket::INET; $| = 1;
+        while (<STDIN>) {
+            my ($src) = /"src":"(\w+)"/; my ($id) = /"msg_id":(\d+)/; my ($type) = /"type":"(\w+)"/;
+            IO::Socket::INET->new(PeerAddr => "db-0:1", Timeout => 0.2);
+            my $is_reached = $type eq "init" || $!{ECONNREFUSED};
+            push @set, $1 if $is_reached && /"element":(\d+)/;
+            my $body = $type eq "read" ? '"read_ok","value":[' . join(",", @set) . "]" : qq("${type}_ok");
+            $body = '"error","code":11' unless $is_reached;
+            print qq({"src":"","dest":"$src","body":{"type":$body,"in_reply_to":$id}}\n);
+        }"#;
+    let folder = Folder::with_client(&["perl", "-e", script]);
+    folder.edit("p.json", |file| {
+        file["servers"][0]["count"] = 3.into();
+        file["servers"][0]["needs"] = 2.into();
+    });
+    let run = |faults: Value, code| {
+        // With this seed, the calm phase leaves db-0 a link to a healed server.
+        let scenario = json!({
+            "seed": "0x2", "duration": "2s", "workload": { "name": "set" }, "settings": { "recovery": "5s" },
+            "faults": faults, "calm": { "healed": [1, 2, 3] },
+        });
+        folder.run_with(4, scenario, code)
+    };
+    let link = json!({ "from": "client-0", "to": "db-0" });
+    let timed = json!({ "at": "1s", "for": "60s", "partition": link, "dice": 0 });
+    let endless = json!({ "at": "1500ms", "partition": link });
+    run(json!([timed]), 0);
+    assert_has(&run(json!([timed, endless]), 1), "W9");
+}

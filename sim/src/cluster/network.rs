@@ -56,12 +56,17 @@ impl Network {
         others.all(|other| self.is_cut(node, other) || self.is_cut(other, node))
     }
 
-    /// Returns the fault that cuts this link, if there is one.
-    pub(crate) fn cutting_fault(&self, from: NodeId, to: NodeId) -> Option<u32> {
-        let covers = |(senders, receivers): &(NodeSet, NodeSet)| {
+    /// Returns the faults that cut this link, the oldest first.
+    pub(crate) fn cutting_faults(&self, from: NodeId, to: NodeId) -> impl Iterator<Item = u32> {
+        let covers = move |(senders, receivers): &(NodeSet, NodeSet)| {
             senders.contains(from) && receivers.contains(to)
         };
-        self.cuts.iter().find(|cut| cut.links.iter().any(covers)).map(|cut| cut.fault)
+        self.cuts.iter().filter(move |cut| cut.links.iter().any(covers)).map(|cut| cut.fault)
+    }
+
+    /// Returns the oldest fault that cuts this link, if there is one.
+    pub(crate) fn cutting_fault(&self, from: NodeId, to: NodeId) -> Option<u32> {
+        self.cutting_faults(from, to).next()
     }
 
     /// Cuts links on behalf of `fault`. A node can always reach itself.

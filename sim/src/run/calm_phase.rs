@@ -328,9 +328,9 @@ impl RunView<'_> {
         let leaders = possible_leaders(cut, kinds, healed, running.collect());
         let joins = |client, server| clients.contains(client) && leaders.contains(server);
         cut.retain(|&(from, to)| {
-            let fault = self.network.cutting_fault(from, to);
             let has_no_end = |index| self.plan.faults[index as usize].fault.lasts.is_none();
-            fault.is_some_and(has_no_end) || !(joins(from, to) || joins(to, from))
+            let is_cut_for_good = self.network.cutting_faults(from, to).any(has_no_end);
+            is_cut_for_good || !(joins(from, to) || joins(to, from))
         });
     }
 
