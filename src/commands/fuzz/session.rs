@@ -26,7 +26,6 @@ use interregnum_sim::internal::SelfTestResult;
 use interregnum_sim::run::monitor::Monitor as _;
 use interregnum_sim::run::verdict::{Judgement, Verdict, judge};
 use interregnum_sim::scenario::Scenario;
-use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::time::Instant;
 
@@ -45,8 +44,6 @@ pub(super) struct CampaignSession<'s> {
     journal: Journal,
     /// The findings beyond the limit of findings that have a folder of their own.
     further_findings: FurtherFindings,
-    /// The numbers of each finding and scenario for which this command has stored a failing run.
-    failing_files: BTreeSet<(usize, usize)>,
     /// The earliest time of the next regular entry. On a slow disk, entries are further apart, so that most of the time
     /// is left for runs.
     journal_due_at: Instant,
@@ -71,7 +68,6 @@ impl<'s> CampaignSession<'s> {
             schedule,
             journal,
             further_findings,
-            failing_files: BTreeSet::new(),
             journal_due_at: Instant::now(),
             status,
             io,
@@ -320,13 +316,14 @@ impl<'s> CampaignSession<'s> {
         self.state.add_run(scenario, verified, &record);
         let signature = Signature::new(&loaded.scenario, &outcome, &judgement);
         let is_known = self.state.is_known(&signature.id());
+        let is_first_in_file = !self.state.scenarios[scenario].findings.contains(&signature.id());
         let further_finding = FurtherFinding::new(&signature, &record);
         let Some(index) = self.state.add_failing_run(scenario, signature, &record) else {
             return self.further_findings.add(&further_finding).map(|()| false);
         };
         let finding = &mut self.state.findings[index];
         if scenario < self.plan.given_count
-            && self.failing_files.insert((index, scenario))
+            && is_first_in_file
             && let Some(source) = Source::of_run(self.plan, scenario, seed)
         {
             source.add_to_failing_files(

@@ -24,7 +24,7 @@ use std::path::{Path, PathBuf};
 
 /// It has JSON, but no extension, so that nothing takes it for a scenario.
 const SOURCE_FILE: &str = "source";
-/// A list with the latest failing run of each file that has shown the finding.
+/// A list with one run of each file that has shown the finding. It is the first such run of the latest campaign that had one.
 const FAILING_FILES: &str = "failing-files";
 
 /// The run of a user's file that last showed a finding.
