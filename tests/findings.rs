@@ -145,6 +145,37 @@ fn a_finding_stays_open_while_another_file_shows_it() {
 }
 
 #[test]
+fn a_resumed_campaign_keeps_the_first_failing_run_of_a_file() {
+    let folder = Folder::new();
+    with_limit(&folder, 100);
+    let campaign = "fuzz limit.json --seed 1 --resume --reduction 0% --out out";
+    folder.run(&format!("{campaign} --seeds 1"));
+    let path = format!("out/findings/{}/failing-files", only_finding(&folder));
+    let first = folder.read_json(&path);
+    folder.run(&format!("{campaign} --seeds 2"));
+    assert_eq!(folder.read_json("out/fuzz.json")["findings"][0]["runs"], 2);
+    assert_eq!(folder.read_json(&path), first);
+}
+
+#[test]
+#[ignore = "needs several seconds (.ci/run)"]
+fn a_resumed_campaign_counts_the_retries_of_a_scenario_that_it_has_removed() {
+    let folder = Folder::new();
+    with_limit(&folder, 100);
+    folder.write("other.json", folder.read_json("limit.json"));
+    folder.run("fuzz limit.json --seeds 1 --seed 1 --reduction 0% --out out");
+    // The retries pass, so `other.json` becomes the source of the finding, and its smallest scenario is outdated.
+    with_limit(&folder, 20_000);
+    let smallest = format!("out/findings/{}/smallest.json", only_finding(&folder));
+    folder.write(&smallest, folder.read_json("limit.json"));
+    for command in ["first", "resumed"] {
+        let (_, _, error) =
+            folder.run("fuzz other.json --seeds 1 --resume --reduction 0% --out out");
+        assert_eq!(folder.read_json("out/fuzz.json")["seeds"], 21, "{command}: {error}");
+    }
+}
+
+#[test]
 fn a_changed_limit_starts_a_new_campaign() {
     let folder = Folder::new();
     for (limit, expected) in [(20_000, 0), (100, 1)] {

@@ -57,6 +57,16 @@ pub(super) fn known_scenarios(out: &Path) -> Result<Vec<PathBuf>, String> {
     Ok(scenarios)
 }
 
+/// Takes the file of a retry as the journal names it, and returns the file that a resumed campaign loads. The campaign itself
+/// removes a smallest scenario when another file shows the finding, and the retries that it has made still count.
+pub(super) fn file_to_resume(retried: PathBuf, found: &[FoundBug]) -> PathBuf {
+    let is_smallest_of = |bug: &FoundBug| retried.ends_with(Path::new(&bug.id).join(SMALLEST_FILE));
+    if found.iter().any(is_smallest_of) && !retried.exists() {
+        return retried.with_file_name(SCENARIO_FILE);
+    }
+    retried
+}
+
 fn scenario_in(folder: &Path) -> Option<PathBuf> {
     [SMALLEST_FILE, SCENARIO_FILE].map(|name| folder.join(name)).into_iter().find(|it| it.is_file())
 }
@@ -284,10 +294,15 @@ fn write_finding(
     write_files(&finding_folder(plan, &finding_file.found), &documents)
 }
 
-/// Writes files into the folder of a finding.
+/// Writes files into the folder of a finding. They are synced, because the journal relies on them after a power failure.
 pub(super) fn write_files(folder: &Path, files: &[ReportFile]) -> Result<(), String> {
     for (file, name) in write_temporary_files(folder, files)? {
+        file.as_file().sync_all().map_err(|error| write_error(&folder.join(name), &error))?;
         place_finding_file(folder, file, name)?;
+    }
+    // Windows and some file systems cannot sync a folder.
+    if let Ok(folder) = fs::File::open(folder) {
+        _ = folder.sync_all();
     }
     Ok(())
 }

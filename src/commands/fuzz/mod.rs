@@ -168,7 +168,8 @@ impl<'s> CampaignPlan<'s> {
                     Ok(below) => out.join(below),
                     Err(_) => PathBuf::from(text),
                 };
-                earlier.known_findings().map(|summary| to_path(&summary.case.path)).collect()
+                let retried = earlier.known_findings().map(|summary| to_path(&summary.case.path));
+                retried.map(|path| findings::file_to_resume(path, &earlier.findings)).collect()
             }
             None => self.files_to_retry(io)?,
         };
