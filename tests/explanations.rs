@@ -22,6 +22,7 @@ fn output(args: &[&str], expected: Exit) -> String {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn terminal_replay_and_page_explain_the_same_reduced_run() {
     let folder = Folder::new();
     let out = folder.path().display().to_string();

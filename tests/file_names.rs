@@ -57,6 +57,7 @@ fn paste(folder: &Path, line: &str) -> (Option<i32>, String) {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn no_command_prints_a_line_that_a_name_or_title_has_forged() {
     let folder = Folder::new();
     let mut model = failing(include_str!("../scenarios/audit/explore/paxos/minority-quorum.json"));

@@ -109,6 +109,7 @@ fn a_finding_is_retried_on_its_changed_source_file() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_finding_that_is_set_aside_fails_no_run_and_passes_none() {
     let folder = Folder::new();
     with_limit(&folder, 100);
@@ -125,6 +126,7 @@ fn a_finding_that_is_set_aside_fails_no_run_and_passes_none() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_finding_stays_open_while_another_file_shows_it() {
     let folder = Folder::new();
     with_limit(&folder, 100);
@@ -145,6 +147,7 @@ fn a_finding_stays_open_while_another_file_shows_it() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_resumed_campaign_keeps_the_first_failing_run_of_a_file() {
     let folder = Folder::new();
     with_limit(&folder, 100);
@@ -188,6 +191,7 @@ fn a_changed_limit_starts_a_new_campaign() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_limit_that_is_set_aside_hides_no_other_limit() {
     let folder = Folder::new();
     with_limit(&folder, 100);

@@ -181,6 +181,7 @@ fn run_with_file_limit(folder: &Folder, blocks: u32, args: &str) -> Ended {
 
 /// The journal is small at first, but soon one line exceeds the limit.
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_campaign_that_cannot_write_its_journal_is_inconclusive() {
     let folder = Folder::with("passing.json", PASSING);
     let args = "fuzz passing.json --quiet --out out --seeds";
@@ -215,6 +216,7 @@ fn journal_line(text: &str) -> String {
 
 /// The campaign continues from the last intact line.
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_damaged_journal_is_reported() {
     let folder = Folder::with("passing.json", PASSING);
     let resume = || folder.run("fuzz passing.json --quiet --out out --seeds 9 --resume");
@@ -263,6 +265,7 @@ fn a_damaged_journal_is_reported() {
 
 /// A merged report passes only if it has all shards of the campaign, and if each shard is complete.
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_merged_report_names_missing_and_unfinished_parts() {
     let folder = Folder::with("passing.json", PASSING);
     let fuzz = |seeds: &str, shard: &str, out: &str| {
@@ -439,6 +442,7 @@ fn killed_parts_with_a_budget_of_time_make_the_planned_runs() {
 
 /// A machine that never started has left the shard of the night before in its folder.
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_report_leaves_parts_of_other_campaigns_out() {
     let folder = Folder::with("passing.json", PASSING);
     let fuzz = |night: &str, shard: &str, out: &str| {

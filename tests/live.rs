@@ -155,6 +155,7 @@ fn listed_faults(results: &serde_json::Value) -> Vec<(&str, &str)> {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn paxos_survives_partitions_and_pauses() {
     let folder = Folder::new();
     let scenario = fault_scenario(

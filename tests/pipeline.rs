@@ -112,6 +112,7 @@ fn the_manual_pages_are_valid() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_campaign_without_findings_is_short_and_names_an_inconclusive_run() {
     let folder = Folder::new();
     let mut scenario = json_of(include_str!("../scenarios/register/swarm.json"));

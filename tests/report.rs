@@ -194,6 +194,7 @@ fn a_page_never_stays_beside_results_of_another_run() {
 
 /// The results are still printed.
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_report_file_that_cannot_be_written_changes_the_exit_code() {
     let folder = Folder::new();
     let out = folder.join("out");
@@ -331,6 +332,7 @@ proptest! {
 
     /// The command must write a report or print an error, and must not panic.
     #[test]
+    #[ignore = "needs several seconds (.ci/run)"]
     fn changed_results_are_read_without_harm(
         changes in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 0..60),
         has_maximal_counts in any::<bool>(),

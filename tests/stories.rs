@@ -39,6 +39,7 @@ fn a_pass_tells_its_story_on_one_screen() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_failure_folds_lower_layers_and_marks_the_planted_bug() {
     let text = output(&["replay", SHOWCASE, "--steps"]);
     let mark = format!("a new session of n0 replaces its open one  {BUG_MARK}");
@@ -57,6 +58,7 @@ fn a_sound_twin_has_a_story_and_keeps_its_exit_code() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_shortened_story_keeps_the_longest_time_without_a_leader() {
     let text = output(&["run", "scenarios/leadership/no-quorum.json"]);
     assert_in_order(&text, &["after 17.6s without a leader", "In all 75.2s: 1 fault"]);
@@ -282,6 +284,7 @@ fn a_story_leaves_out_routine_and_does_not_put_a_rank_on_its_former_node() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn evidence_marks_the_process_that_it_names() {
     let text = output(&["replay", "leadership/takes-over-longer-session", "--steps"]);
     assert!(text.contains("✘  0.133s  n0/client-2 gets Elected(role 0"), "{text}");
@@ -368,6 +371,7 @@ fn folded_faults_do_not_count_as_left_out() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn the_step_of_a_bug_is_on_the_failing_node_and_a_crash_follows_the_step_that_it_waits_for() {
     let text = output(&["replay", "leadership/store-forgets", "--seed", "1", "--steps"]);
     assert_in_order(&text, &["n1/store restarts", BUG_MARK, "n1/store gets Act"]);

@@ -58,6 +58,7 @@ fn the_search_for_a_seed_ends() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn an_outdated_history_is_searched_again() {
     let mut fields = json_of(include_str!("../scenarios/audit/explore/election/no-fencing.json"));
     fields["choices"] = json!([{ "what": { "deliver": 60_000 } }]);

@@ -238,6 +238,7 @@ fn a_failover_takes_at_most_three_times_as_long_as_in_a_fresh_cluster() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn random_faults_end_with_a_probe_that_finds_a_slow_failover() {
     let failing_seeds = |defect| {
         let fields = json!({ "chaos": { "for": "5s", "settings": "drawn" } });

@@ -97,6 +97,7 @@ fn each_prefix_has_its_time_and_faults_spare_the_memory_of_commands() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_failed_command_shows_its_last_lines_and_the_reduction_drops_the_others() {
     let folder = Folder::with_commands(
         json!([server("db", "")]),

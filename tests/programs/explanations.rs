@@ -276,6 +276,7 @@ fn a_lost_element_is_followed_from_its_write_to_the_read_that_lacks_it() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn the_hang_of_a_lock_begins_with_its_last_holder() {
     // Only the first client ever gets the lock, and only until its restart.
     let script = "[ ! -e started -a $(uname -n) = client-0 ] || export TAKEN=1; touch started; exec sh {here}/lock.sh";

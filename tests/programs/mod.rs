@@ -100,6 +100,7 @@ const SOUND: &[&str] = &["sh", "{here}/client.sh", "sync"];
 const HASTY: &[&str] = &["sh", "{here}/client.sh"];
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_sound_program_passes_listed_faults() {
     Folder::with_client(SOUND).run("run power.json --programs p.json --verify", 0);
 }
@@ -315,6 +316,7 @@ fn a_client_that_breaks_the_protocol_fails_with_the_reason() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_client_that_hangs_is_restarted() {
     let script = "[ -e started ] && exec sh {here}/client.sh sync; touch started; exec sleep 1000";
     let folder = Folder::with_client(&["sh", "-c", script]);

@@ -23,6 +23,7 @@ fn replicated_set(replica: &str, client: &str) -> Folder {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_loss_on_one_replica_fails_but_a_lag_passes() {
     let run = "run down.json --programs p.json --format json";
     for (client, read) in [("client", "that prefers n1 lacks"), ("older-client", "a read of n3")] {

@@ -40,6 +40,7 @@ fn a_cluster_without_failover_fails_if_its_file_says_that_fewer_servers_are_enou
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_cluster_that_recovers_only_for_a_moment_fails() {
     // Only the final reads name a server.
     let folder = with_line(
@@ -50,6 +51,7 @@ fn a_cluster_that_recovers_only_for_a_moment_fails() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_client_may_die_only_after_a_fault() {
     let folder = with_line(
         "count=$((count + 1)); [ -e died ] || [ $count -lt 4 ] || { touch died; exit 7; }",

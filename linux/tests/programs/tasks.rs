@@ -126,6 +126,7 @@ fn again(test: &str, probe: &str, step_seconds: &str) -> Command {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_program_that_computes_without_end_meets_a_limit() {
     if let Ok(probe) = env::var(INNER_PROBE) {
         println!("{}", failure_of(&probe));
@@ -138,6 +139,7 @@ fn a_program_that_computes_without_end_meets_a_limit() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_thread_that_polls_and_counts_gives_way_at_the_same_count_in_each_run() {
     if let Ok(probe) = env::var(INNER_PROBE) {
         let [first, second] = [0, 0].map(|seed| printed_by(&probe, seed));

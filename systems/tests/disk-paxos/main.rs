@@ -39,6 +39,7 @@ fn search_within(processors: u8, bounds: Value, reductions: Reductions) -> Searc
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn reductions_do_not_change_decisions() {
     assert_same_decisions(1, 1, &Reductions::FOR_COMPARISON);
 }

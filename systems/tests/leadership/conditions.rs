@@ -33,6 +33,7 @@ fn renewals_leave_room_for_requests_in_a_window_of_one() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn requests_leave_room_for_renewals_in_a_window_of_one() {
     assert_no_session_expires_behind_requests(6, 4);
 }
@@ -173,6 +174,7 @@ fn a_late_copy_of_a_move_home_is_not_a_new_proposal() {
 
 /// Held requests arrive after their roles were deleted. They elect clients that have since left the roles or restarted.
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_client_that_a_late_request_elects_need_not_keep_the_role() {
     let only = json!({ "class": "propose" });
     let hold = json!({ "target": "all", "ratio": "50%", "extra": constant("40s"), "only": only });

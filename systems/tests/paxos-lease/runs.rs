@@ -37,6 +37,7 @@ fn mistakes_name_the_field() {
 
 /// A disk fault that shows may keep its node from ever holding the lease again, but never leads to two holders.
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn disk_faults_never_lead_to_two_holders() {
     let disks = [
         "crash",

@@ -24,6 +24,7 @@ fn mistakes_name_the_field() {
 
 /// One fault must cost exactly one new epoch. Any further epoch would be an unnecessary recovery.
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn one_fault_costs_one_epoch() {
     for part in [None, Some("manager"), Some("proxy"), Some("program"), Some("library")] {
         let target = part.map_or(json!({ "node": 1 }), |part| json!({ "node": 1, "part": part }));
@@ -189,6 +190,7 @@ fn a_prevented_start_counts_as_a_fault() {
 /// The contributions of a node are lost, and a proxy accuses the node. The proxy's own service is paused and passes the
 /// accusation on much later.
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn an_accusation_may_be_passed_on_late() {
     let lost =
         json!({ "target": { "node": 2 }, "ratio": "100%", "only": { "class": "contribute" } });

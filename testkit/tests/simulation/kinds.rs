@@ -47,6 +47,7 @@ fn a_service_never_stops_and_is_always_healed() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn faults_and_healing_can_name_a_kind() {
     let crash =
         |kind: &str| with_database(false).faults([Fault::crash(kind.into()).at(Span::secs(1))]);

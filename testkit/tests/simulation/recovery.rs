@@ -30,6 +30,7 @@ fn a_recovering_node_does_not_count_and_faults_leave_enough_others() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_connection_loses_only_a_tail_and_both_ends_learn_of_it() {
     const BROKEN: u64 = u64::MAX;
     const RESTORED: u64 = u64::MAX - 1;
@@ -110,6 +111,7 @@ fn an_old_reply_arrives_when_the_next_life_asks_with_its_number() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn clients_must_be_served_while_the_faults_do_not_change() {
     fn answer<const SERVERS: u8>(_: &mut Node, input: Input<Node>, cx: &mut Context<'_, Node>) {
         if let Input::Call { id, .. } = input

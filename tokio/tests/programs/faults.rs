@@ -425,6 +425,7 @@ fn the_kernel_sends_exactly_the_bytes_from_before_a_crash() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_program_that_is_slow_after_a_restart_has_not_recovered_fully() {
     async fn serve(node: Node<Seen>, later_millis: u64) {
         loop {

@@ -99,6 +99,7 @@ fn a_malformed_line_is_refused() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn messages_are_limited_in_number_and_length() {
     let many = "for number in $(seq 3000); do line always false true true $number; done";
     assert_contains(&refusal_of(many), &["more than 2000 different messages", "is `2001`"]);

@@ -72,6 +72,7 @@ fn saving_evidence_does_not_change_a_run() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn neither_logs_nor_calls_nor_the_working_folder_change_a_run() {
     let output_with = |variables: &[(&str, &str)], folder: &str| {
         let output = Command::new(env::current_exe().unwrap())

@@ -206,6 +206,7 @@ fn a_fault_can_aim_at_a_role_that_a_line_names() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn default_faults_cause_elections_in_most_runs_despite_timeouts_of_over_a_second() {
     let mut counts = Vec::new();
     for seed in 0..8 {
