@@ -86,3 +86,24 @@ fn random_runs_vary_every_setting() {
         }
     }
 }
+
+/// A reduction begins with this list. If it is refused, no failure of that seed can be reduced.
+#[test]
+#[ignore = "needs several seconds (.ci/run)"]
+fn the_random_faults_of_each_swarm_can_be_listed() {
+    let registry = interregnum_systems::registry();
+    let mut refusals = Vec::new();
+    for (name, text) in scenarios(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios")) {
+        if !Path::new(&name).file_name().unwrap().to_string_lossy().starts_with("swarm") {
+            continue;
+        }
+        let swarm = load_scenario(text.as_bytes(), &registry).expect(&name);
+        for seed in 0..10 {
+            let listed = serde_json::to_vec(&swarm.prepared.explicit(seed).unwrap()).unwrap();
+            if load_scenario(&listed, &registry).is_err() {
+                refusals.push(format!("{name}, seed {seed}"));
+            }
+        }
+    }
+    assert!(refusals.is_empty(), "{refusals:#?}");
+}

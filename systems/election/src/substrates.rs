@@ -318,6 +318,10 @@ impl AnySystem for AnySubstrate {
         self.register.parts()
     }
 
+    fn message_classes(&self) -> &'static [&'static str] {
+        self.register.message_classes()
+    }
+
     fn record_kinds(&self) -> &'static [&'static str] {
         self.register.record_kinds()
     }
