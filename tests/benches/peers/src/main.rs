@@ -5,7 +5,7 @@
 use std::process::{Command, ExitCode, Stdio};
 
 const TURNS: usize = 7;
-/// The name, the rounds, the pause in milliseconds, and the limit in thousandths of turmoil's CPU time. The limits lie just
+/// The name, the rounds, the pause in milliseconds, and the limit in thousandths of turmoil's CPU time. The limits lie
 /// above the ranges in `docs/speed.md`, so that the noise of a shared computer does not reach them.
 const PROGRAMS: [(&str, u32, u32, u64); 2] =
     [("echo", 2500, 0, 1600), ("heartbeats", 300, 100, 90)];
