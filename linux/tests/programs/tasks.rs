@@ -120,7 +120,7 @@ const INNER_PROBE: &str = "INTERREGNUM_TEST_PROBE";
 /// Returns a command that runs a test again, with a probe for it.
 fn again(test: &str, probe: &str, step_seconds: &str) -> Command {
     let mut command = Command::new(env::current_exe().unwrap());
-    command.args(["--exact", test, "--nocapture"]).env(INNER_PROBE, probe);
+    command.args(["--exact", test, "--include-ignored", "--nocapture"]).env(INNER_PROBE, probe);
     command.env("INTERREGNUM_STEP_SECONDS", step_seconds).stdout(Stdio::piped());
     command
 }
