@@ -33,6 +33,8 @@ mod stories;
 mod support;
 #[path = "toy/toy_system.rs"]
 mod toy_system;
+// The transcripts show the default features. With `wasi`, the help has more options, and there is one more system.
+#[cfg(not(feature = "wasi"))]
 mod transcripts;
 mod true_stories;
 mod usage;

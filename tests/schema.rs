@@ -6,7 +6,8 @@ use interregnum_sim::registry::scenario_schema;
 /// To update the file, run `SNAPSHOTS=overwrite cargo test --workspace --test command schema`.
 #[test]
 fn the_committed_schema_is_current() {
-    let printed = format!("{:#}\n", scenario_schema(&interregnum::builtin()));
+    // The file leaves out the system of the optional feature `wasi`, which `interregnum::builtin` may contain.
+    let printed = format!("{:#}\n", scenario_schema(&interregnum_systems::registry()));
     snapbox::assert_data_eq!(printed, snapbox::file!["../scenarios/scenario.schema.json"].raw());
 }
 
