@@ -17,23 +17,23 @@ interregnum_sim::planted_bugs! {
     "S2" ExpiresUnseen = "expires-without-compare", caught by "SI1":
         "a session expires although it was renewed after the proposer had checked it";
     "S6" EpochAgain = "epoch-used-again", caught by "SI2":
-        "a client that is elected twice in a row gets the same epoch twice",
-        or by [("V2", "a client that has left the epoch ignores its new election")];
+        "a client process that is elected twice in a row gets the same epoch twice",
+        or by [("V2", "a client process that has left the epoch ignores its new election")];
     "S7" OpenFrees = "new-session-frees-roles", caught by "SI1":
-        "a new session of a node frees its roles although its clients still rely on the old session";
+        "a new session of a node frees its roles although its client processes still rely on the old session";
     "S9" LeavesAnyEpoch = "leave-without-epoch", caught by "SI1":
         "a late request to leave an old epoch removes the current leader";
     "S11" FreesOne = "frees-one-role", caught by "V2":
         "when a session ends, only one of the node's roles becomes free";
     "S18" WishesStay = "waits-without-session", caught by "V2":
-        "a waiting client is elected although the session of its node has ended";
+        "a waiting client process is elected although the session of its node has ended";
     "S26" SeqAgain = "renewal-number-again", caught by "SI1":
         "a renewal is sent again under the same number, and the session is counted from the second sending";
     "S27" GivesBackEarly = "gives-back-early", caught by "SI1":
-        "a service gives back the role of a hanging client while the client may still act";
+        "a service gives back the role of a hanging client process that may still act";
     "S32" ForgetsLeft = "forgets-what-was-left", caught by "SI3", searched:
-        "a client that has left a role leads it again when an old notice of its election arrives late",
-        or by [("SI1", "another client is elected before the first one acts")];
+        "a client process that has left a role leads it again when an old notice of its election arrives late",
+        or by [("SI1", "another client process is elected before the first one acts")];
     "S12" WatchMissesNews = "watch-misses-changes", caught by "SI7":
         "a watcher is told the newest change instead of the next one";
     "S13" MoveOverwrites = "move-overwrites-leader", caught by "SI1":
@@ -43,19 +43,19 @@ interregnum_sim::planted_bugs! {
     "S23" LeftBeforeStopped = "left-before-stopped", caught by "SI1":
         "a role is given back as soon as its leader has been asked to stop";
     "S41" ForgetsEnds = "forgets-who-has-ended", caught by "SI4":
-        "a service extends the time of a client that has ended, so that its role stays occupied";
+        "a service extends the time of a client process that has ended, so that its role stays occupied";
     "S42" KeepsUnwanted = "keeps-what-it-does-not-want", caught by "SI4":
-        "a client that is elected after it gave up its request ignores the election and blocks the role";
+        "a client process that is elected after it gave up its request ignores the election and blocks the role";
     "S43" KeepsPriority = "keeps-first-priority", caught by "V14":
-        "a waiting client raises its priority, and the service does not pass the new priority on";
+        "a waiting client process raises its priority, and the service does not pass the new priority on";
     "S44" OldestFirst = "ignores-priorities", caught by "V14":
-        "the client that has waited longest is elected, whatever the priorities";
+        "the client process that has waited longest is elected, whatever the priorities";
     "S45" ElectsTheDead = "elects-the-dead", caught by "V4":
-        "a service moves a role home although it knows that its clients have ended";
+        "a service moves a role home although it knows that its client processes have ended";
     "S46" AnswersLate = "answers-when-it-is-over", caught by "SI5":
-        "a client that hears late of its election tells its user that it leads, although its deadline has passed";
+        "a client process that hears late of its election tells its user that it leads, although its deadline has passed";
     "S47" HidesRefusals = "hides-refusals", caught by "SI5":
-        "a client reports an act as done although the store refused it";
+        "a client process reports an act as done although the store refused it";
     "S48" SettledForGood = "settled-for-good", caught by "V4":
         "a service that lost its session moves roles home as soon as it has a new one, without waiting again";
     "S49" UndoesMoves = "undoes-moves", caught by "V4":
@@ -63,14 +63,14 @@ interregnum_sim::planted_bugs! {
     "S50" HidesFreeRoles = "hides-free-roles", caught by "SI8":
         "watchers are not told that a role has become free";
     "S51" AnswersOneCall = "answers-one-call", caught by "SI9":
-        "an elected client answers only one of the users who have asked it to lead";
+        "an elected client process answers only one of the users who have asked it to lead";
     "S52" WritesFirstEpoch = "writes-first-epoch-only", caught by "F5":
         "a store writes only the first epoch of each role to its disk";
     "S53" SilentAfterRestart = "silent-after-restart", caught by "V18":
         "a restarted store that finds epochs on its disk answers no action";
     "S54" IgnoresRestarted = "ignores-restarted-clients", caught by "V15":
-        "a service does not pass on the requests of a client that has restarted",
-        or by [("V2", "no other client wants the role")];
+        "a service does not pass on the requests of a client process that has restarted",
+        or by [("V2", "no other client process wants the role")];
     "S55" TellsDeadlineOnce = "tells-deadline-once", caught by "V16":
         "a service renews its session, but does not tell leaders of their new deadlines";
     "S56" NeverGoesHome = "never-goes-home", caught by "V17":
@@ -90,13 +90,13 @@ interregnum_sim::planted_bugs! {
     "S63" TakesLongerSession = "takes-over-longer-session", caught by "SI1":
         "a restarted service takes over the session of its node, but the others wait only for its own shorter setting";
     "S64" ForgetsDeadlines = "forgets-earlier-deadlines", caught by "SI1":
-        "a restarted service frees the role of a hanging client that may still act until an earlier deadline";
+        "a restarted service frees the role of a hanging client process that may still act until an earlier deadline";
     "S65" KeepsAfterPeriod = "keeps-role-after-period", caught by "SI14":
-        "a client keeps a role after the end of the period for which it was wanted";
+        "a client process keeps a role after the end of the period for which it was wanted";
     "S66" AddsPeriods = "adds-up-periods", caught by "SI14":
         "each renewal of a period counts from the end of the last period, so that the end moves further and further away";
     "S67" KeepsUnused = "keeps-unused-roles", caught by "V23":
-        "the table keeps every role that a client has ever wanted";
+        "the table keeps every role that a client process has ever wanted";
     "E15" EpochsBeginAgain = "epochs-begin-again", caught by "SI2":
         "the epochs of a role begin again at 1 after the role was deleted",
         or by [("F1", "a store refuses the new leader, or accepts a former one")];
@@ -111,7 +111,7 @@ interregnum_sim::planted_bugs! {
         "the host fires timers after a quarter of their shortest time",
         or by [("V1", "the log has no leader either")];
     "H3" HostDropsNotices = "host-drops-notices", caught by "V2":
-        "the host drops all notices between clients and their services";
+        "the host drops all notices between client processes and their services";
     "H4" HostForgesFacts = "host-forges-facts", caught by "A7":
         "the host reports other facts than the machine emitted";
     "H5" HostDropsFacts = "host-drops-facts", caught by "A2":

@@ -6,26 +6,26 @@ use interregnum_sim::check::Property;
 pub const SI1: Property = Property::invariant(
     "SI1",
     "a role never has two leaders",
-    "at each moment, at most one client may lead a role. A client may lead from when it hears of its election until it \
-     leaves the epoch, or until its node's clock reaches the last deadline that it heard. Pauses do not change this. \
-     No client acts in a role while another client may lead it. No service proposes to free a role, or to expire the \
-     latest renewal of a session, while a client may lead by it",
+    "at each moment, at most one client process may lead a role. A client process may lead from when it hears of its \
+     election until it leaves the epoch, or until its node's clock reaches the last deadline that it heard. Pauses do \
+     not change this. No client process acts in a role while another client process may lead it. No service proposes \
+     to free a role, or to expire the latest renewal of a session, while a client process may lead by it",
 );
 
 /// SI2: at most one leader per epoch.
 pub const SI2: Property = Property::invariant(
     "SI2",
     "an epoch has one leader",
-    "no two clients, and no two lives of one client, ever hear that they lead a role in the same epoch",
+    "no two client processes, and no two lives of one client process, ever hear that they lead a role in the same epoch",
 );
 
 /// SI3: no action after the deadline.
 pub const SI3: Property = Property::invariant(
     "SI3",
-    "a client acts only before its deadline",
-    "a client acts in a role only if it has heard in this life that it leads in that epoch, and has not left the \
-     epoch. Its node's clock must not have reached the deadline. An action that a pause delayed after this comparison \
-     does not count",
+    "a client process acts only before its deadline",
+    "a client process acts in a role only if it has heard in this life that it leads in that epoch, and has not left \
+     the epoch. Its node's clock must not have reached the deadline. An action that a pause delayed after this \
+     comparison does not count",
 );
 
 /// SI7: watchers see every change.
@@ -40,8 +40,8 @@ pub const SI7: Property = Property::invariant(
 pub const SI5: Property = Property::invariant(
     "SI5",
     "users get true answers",
-    "a client tells a user that it leads only while it may lead, and names the epoch that it has heard of. It reports \
-     an act as done or refused only if the store answered so",
+    "a client process tells a user that it leads only while it may lead, and names the epoch that it has heard of. It \
+     reports an act as done or refused only if the store answered so",
 );
 
 /// V4: roles move home only when the home is stable.
@@ -49,26 +49,26 @@ pub const V4: Property = Property::invariant(
     "V4",
     "a role moves back to its home only when the service there is stable",
     "the service of the home node proposes to move a role back only after its session has lasted for the time in the \
-     setting `homes`. It never does so if it knows that all of its clients have ended, or if a user had the role moved \
-     away",
+     setting `homes`. It never does so if it knows that all of its client processes have ended, or if a user had the \
+     role moved away",
 );
 
 /// V14: the highest priority wins.
 pub const V14: Property = Property::invariant(
     "V14",
-    "the client with the highest priority is elected",
-    "no client is elected to a role that another client has wanted with a higher priority for long: for 24 beats and \
-     the exchanges that they start. Judged only if no fault has been in effect for the bound of V2, and if the \
-     scenario moves no roles. A network that loses more than 5 % of the messages counts as a fault until the calm \
-     phase; `calm.within` can leave time to judge after that",
+    "the client process with the highest priority is elected",
+    "no client process is elected to a role that another client process has wanted with a higher priority for long: \
+     for 24 beats and the exchanges that they start. Judged only if no fault has been in effect for the bound of V2, \
+     and if the scenario moves no roles. A network that loses more than 5 % of the messages counts as a fault until \
+     the calm phase; `calm.within` can leave time to judge after that",
 );
 
 /// SI4: leaders that have ended or are unwilling free their roles.
 pub const SI4: Property = Property::invariant(
     "SI4",
-    "a client that has ended or does not want a role does not keep it",
-    "a service that was told that a client has ended does not extend the time of that life. A client that hears that \
-     it leads a role which it does not want reports in its next status that it has left",
+    "a client process that has ended or does not want a role does not keep it",
+    "a service that was told that a client process has ended does not extend the time of that life. A client process \
+     that hears that it leads a role which it does not want reports in its next status that it has left",
 );
 
 /// SI8: the log decides who leads.
@@ -76,16 +76,17 @@ pub const SI8: Property = Property::invariant(
     "SI8",
     "the agreed changes decide who leads each role",
     "a second implementation of the table of roles applies the entries of the log. Each node that applies a new entry \
-     then has the same leaders, epochs, waiting clients and planned moves, and the same last change for watchers",
+     then has the same leaders, epochs, waiting client processes and planned moves, and the same last change for \
+     watchers",
 );
 
 /// SI9: every call is answered.
 pub const SI9: Property = Property::invariant(
     "SI9",
     "a client process answers every call",
-    "a client answers a request to leave or move a role at once, and an act as soon as the store has answered. Once it \
-     leads a role or gives it up, it answers all calls that asked it to lead. If it tells one watcher of a change, it \
-     tells all that wait for the same change",
+    "a client process answers a request to leave or move a role at once, and an act as soon as the store has answered. \
+     Once it leads a role or gives it up, it answers all calls that asked it to lead. If it tells one watcher of a \
+     change, it tells all that wait for the same change",
 );
 
 /// SI10: deadlines allow for clock errors.
@@ -109,7 +110,8 @@ pub const SI11: Property = Property::invariant(
 pub const SI12: Property = Property::invariant(
     "SI12",
     "a leader that hangs gets no more time",
-    "a service never tells a client of a later deadline if it has heard no status from the client for four beats",
+    "a service never tells a client process of a later deadline if it has heard no status from the client process for \
+     four beats",
 );
 
 /// SI13: expired sessions stay closed.
@@ -122,22 +124,21 @@ pub const SI13: Property = Property::invariant(
 /// SI14: clients want what their users want.
 pub const SI14: Property = Property::invariant(
     "SI14",
-    "a client wants a role for as long as its users do",
-    "a client tells its service that it wants a role until a user asks it to leave. If all users want the role for one \
-     period, the client wants it and acts in it only until the longest period has ended on its node's clock. A period \
-     begins with the client's election, or when a user asks again while the client leads",
+    "a client process wants a role for as long as its users do",
+    "a client process tells its service that it wants a role until a user asks it to leave. If all users want the role \
+     for one period, the client process wants it and acts in it only until the longest period has ended on its node's \
+     clock. A period begins with its election, or when a user asks again while it leads",
 );
 
 /// V15: requests reach the log.
 pub const V15: Property = Property::liveness(
     "V15",
-    "requests of clients on healthy nodes reach the log, and watchers there get news",
-    "once no node and no link has changed, and no sync was late, for the bound of V2, each request of a client is in the \
-     table within 12 beats and their exchanges, and each watcher is told of a newer change within the same time. \
-     This holds on all members that run, if a majority runs, at most one link between them is cut, and the network \
-     loses at most 2 % of the messages. \
-     If the log's window is smaller than the number of possible requests, the time for these is added. \
-     If the network loses any messages, so is the log's bound for a leader",
+    "requests of client processes on healthy nodes reach the log, and watchers there get news",
+    "once no node and no link has changed, and no sync was late, for the bound of V2, each request of a client process \
+     is in the table within 12 beats and their exchanges, and each watcher is told of a newer change within the same \
+     time. This holds on all members that run, if a majority runs, at most one link between them is cut, and the \
+     network loses at most 2 % of the messages. If the log's window is smaller than the number of possible requests, \
+     the time for these is added. If the network loses any messages, so is the log's bound for a leader",
 );
 
 /// V16: healthy leaders stay.
@@ -154,9 +155,9 @@ pub const V16: Property = Property::liveness(
 pub const V17: Property = Property::liveness(
     "V17",
     "a role returns to its home",
-    "once no node and no link has changed for the bound of V2, a role that a client of its healthy home node waits for \
-     is led elsewhere for at most the time in the setting `homes`, and 24 beats with their exchanges. Roles that users \
-     have had moved may stay away",
+    "once no node and no link has changed for the bound of V2, a role that a client process of its healthy home node \
+     waits for is led elsewhere for at most the time in the setting `homes`, and 24 beats with their exchanges. Roles \
+     that users have had moved may stay away",
 );
 
 /// V22: agreed moves are carried out.
@@ -170,9 +171,9 @@ pub const V22: Property = Property::liveness(
 /// V23: unused roles are deleted.
 pub const V23: Property = Property::liveness(
     "V23",
-    "a role that no client uses is deleted",
-    "once no node and no link has changed for the bound of V2, the table keeps a role that no client leads or wants for \
-     at most one session and 12 beats with their exchanges",
+    "a role that no client process uses is deleted",
+    "once no node and no link has changed for the bound of V2, the table keeps a role that no client process leads or \
+     wants for at most one session and 12 beats with their exchanges",
 );
 
 /// F1: stores refuse former leaders.
@@ -186,13 +187,13 @@ pub const F1: Property = Property::invariant(
 /// V2: wanted roles get a leader after faults.
 pub const V2: Property = Property::liveness(
     "V2",
-    "every role that a client wants gets a leader after faults",
-    "once a majority is healed, each role that one of its clients wants gets a leader that wants the role. The bound \
-     is the sum of three times: the log's bound for a leader or for catching up, three sessions at the slowest clock, \
-     and 12 beats with their exchanges. A change of members adds its own bound. Each request to lead is answered. \
-     The bound assumes that clients keep waiting once a role has had no leader for two sessions. \
-     Before that nothing is promised: a service waits a whole session anew after each start, so a dead leader keeps its \
-     role while every service restarts more often than that",
+    "every role that a client process wants gets a leader after faults",
+    "once a majority is healed, each role that one of its client processes wants gets a leader that wants the role. \
+     The bound is the sum of three times: the log's bound for a leader or for catching up, three sessions at the \
+     slowest clock, and 12 beats with their exchanges. A change of members adds its own bound. Each request to lead is \
+     answered. The bound assumes that client processes keep waiting once a role has had no leader for two sessions. \
+     Before that nothing is promised: a service waits a whole session anew after each start, so a dead leader keeps \
+     its role while every service restarts more often than that",
 );
 
 /// F5: stores remember what they accept.
@@ -222,16 +223,16 @@ pub(super) const NOTATION: &[(&str, &str)] = &[
         "session 2.0",
         "a session of a node: the node's second start, and its first session since then",
     ),
-    ("n1/p0, n1/p1, n1/p2", "on node n1: the service, the store and the first client"),
+    ("n1/p0, n1/p1, n1/p2", "on node n1: the service, the store and the first client process"),
     ("Move, Yield", "a role is to move to another node, and its leader is asked to give it up"),
     ("Open, Renew, Expire", "a node's session begins, is renewed, and expires for good"),
     (
         "Want, Withdraw, Leave",
-        "a client asks for a role, withdraws its request, and has stopped leading",
+        "a client process asks for a role, withdraws its request, and has stopped leading",
     ),
     (
         "Status, Elected",
-        "a client reports its state to its service, and the service tells it which role it leads",
+        "a client process reports its state to its service, and the service tells it which role it leads",
     ),
     ("Act, Acted", "a leader acts on a store, and the store answers after comparing epochs"),
 ];

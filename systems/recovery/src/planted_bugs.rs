@@ -28,7 +28,7 @@ interregnum_sim::planted_bugs! {
     "FB60" TrustsOwnSync = "trusts-its-own-sync", caught by "FS13":
         "a checkpoint counts as durable when its sync succeeds, although another sync has reported a failed write";
     "FB17" HalfASaved = "half-a-step-saved", caught by "FS11":
-        "a checkpoint combines the shared data after a step with the rank's own data from before the step";
+        "a checkpoint combines the shared data after a training step with the rank's own data from before it";
     "FB20" ForgetsContribution = "forgets-contribution", caught by "FS16":
         "a rank deletes its contribution as soon as it knows the total, so that it cannot repeat a lost message";
     "FB24" IgnoresIdle = "ignores-idle", caught by "FS14":
@@ -38,7 +38,7 @@ interregnum_sim::planted_bugs! {
     "FB42" TakesWhatIsThere = "takes-what-is-there", caught by "FS19":
         "the newest complete state is selected although the parts of a later one are only out of reach";
     "FB57" NamedByStep = "named-by-step", caught by "FS5":
-        "a state is identified by its step alone, so that parts of two different computations are mixed",
+        "a state is identified by its training step alone, so that parts of two different computations are mixed",
         or by [("FS21", "all parts belong to the abandoned computation")];
     "FB61" GuessesItsStart = "guesses-its-start", caught by "FS20":
         "a service that cannot read its number of starts assumes that this is its first start";

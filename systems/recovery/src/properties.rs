@@ -6,15 +6,15 @@ use interregnum_sim::check::Property;
 pub const FS4: Property = Property::invariant(
     "FS4",
     "only one epoch goes on",
-    "once a rank contributes to a step in an epoch, every earlier epoch reaches at most one more step",
+    "once a rank contributes to a training step in an epoch, every earlier epoch reaches at most one more training step",
 );
 
 /// FS5: all ranks go on from the same state.
 pub const FS5: Property = Property::invariant(
     "FS5",
     "all ranks work on the same state",
-    "all programs restored in an epoch get parts of the same state, and all contributions to a step of an epoch build \
-     on the same history",
+    "all programs restored in an epoch get parts of the same state, and all contributions to a training step of an \
+     epoch build on the same history",
 );
 
 /// FS6: the job goes on from the newest complete state.
@@ -37,8 +37,8 @@ pub const FS11: Property = Property::invariant(
 pub const FS12: Property = Property::invariant(
     "FS12",
     "a recovery loses at most two checkpoint intervals",
-    "an epoch goes back by at most two checkpoint intervals from the last step that any node reached. The limit \
-     applies only if no save has failed and one copy of each rank's checkpoints is left in the epoch",
+    "an epoch goes back by at most two checkpoint intervals from the last training step that any node reached. The \
+     limit applies only if no save has failed and one copy of each rank's checkpoints is left in the epoch",
 );
 
 /// FS13: saved means durable on two nodes.
@@ -91,8 +91,8 @@ pub const FS20: Property = Property::invariant(
 pub const FS21: Property = Property::invariant(
     "FS21",
     "abandoned work stays abandoned",
-    "a job goes back only to a state that lies on the way to the last step that any node contributed to. It never \
-     returns to a computation that a later epoch abandoned",
+    "a job goes back only to a state that lies on the way to the last training step that any node contributed to. It \
+     never returns to a computation that a later epoch abandoned",
 );
 
 /// FS22: clients get only results that stay.
@@ -109,14 +109,14 @@ pub const FS23: Property = Property::invariant(
     "reports about an epoch come from that epoch",
     "a service reports to the log that a rank is ready, that a state is stable or that a task is done only after its \
      proxy has reported the same in the same epoch. A proxy reports a result only after its program has worked in this \
-     epoch on a step after the task",
+     epoch on a training step after the task",
 );
 
 /// FS24: nodes keep the checkpoints that the job may have to return to.
 pub const FS24: Property = Property::invariant(
     "FS24",
     "nodes keep the checkpoints of two stable states",
-    "a node deletes or overwrites a checkpoint only after proxies have reported two stable states of later steps",
+    "a node deletes or overwrites a checkpoint only after proxies have reported two stable states of later training steps",
 );
 
 /// FS25: one elected director.
@@ -159,12 +159,12 @@ pub const FL1: Property = Property::liveness(
     "FL1",
     "the job goes on after the faults",
     "once enough nodes are healed, a client gets a result that was not yet computed at that moment. Enough are one \
-     node for each rank (two with `shrink`, and with `wait` all nodes with a rank), a majority of those that keep \
-     the log, and for each rank a node that saved its part of the stable state. Up to three other nodes may stay \
-     away or reach only some nodes. The bound is the sum of three times: the bound for a leader of the log and a \
-     director, six epochs that each fail as late as possible, and the steps of a task and three checkpoint \
-     intervals. With `shrink`, four attempts to grow may fail too, which makes ten epochs and eleven intervals. The job \
-     completes the task within this bound; the client also gets the time that it needs to ask",
+     node for each rank (two with `shrink`, and with `wait` all nodes with a rank), a majority of those that keep the \
+     log, and for each rank a node that saved its part of the stable state. Up to three other nodes may stay away or \
+     reach only some nodes. The bound is the sum of three times: the bound for a leader of the log and a director, six \
+     epochs that each fail as late as possible, and the training steps of a task and three checkpoint intervals. With \
+     `shrink`, four attempts to grow may fail too, which makes ten epochs and eleven intervals. The job completes the \
+     task within this bound; the client also gets the time that it needs to ask",
 );
 
 /// FL2: a job that has shrunk grows again.
@@ -202,7 +202,7 @@ pub(super) const NOTATION: &[(&str, &str)] = &[
     ("rank-0", "the first of the programs that work together, on any node"),
     (
         "step-30/5f2e",
-        "the state after 30 steps with the history 5f2e. Another history makes it another state",
+        "the state after 30 training steps with the history 5f2e. Another history makes it another state",
     ),
     ("Form, Join, Ready, Accuse, Stable, Done", "the commands in the log"),
 ];

@@ -236,7 +236,7 @@ impl ExpectedRole {
     pub(crate) fn difference_to(&self, role: &Role) -> Option<String> {
         let leader = role.holder.map(|holder| holder.client);
         let name = |leader: Option<ProcessId>| {
-            leader.map_or_else(|| "no client".to_owned(), |leader| leader.to_string())
+            leader.map_or_else(|| "no client process".to_owned(), |leader| leader.to_string())
         };
         if (role.epoch, leader) != (self.epoch, self.leader) {
             return Some(format!(

@@ -109,7 +109,7 @@ impl HomeMoveCheck {
             .filter(is_local_client)
             .all(|client| self.ended.contains_key(&client))
         {
-            "it knows that all clients of its node have ended".to_owned()
+            "it knows that all client processes of its node have ended".to_owned()
         } else if self.was_moved_by_user(role, epoch) {
             "a user had the role moved to its present node".to_owned()
         } else {

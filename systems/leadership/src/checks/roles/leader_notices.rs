@@ -198,7 +198,7 @@ impl LeaderNoticeCheck {
                 deadline.remaining(clock),
                 latest_deadline.remaining(clock)
             );
-            let why = "the client hears this deadline";
+            let why = "the client process hears this deadline";
             judge.fail(Failure::new(&SI10, summary).because(now, client.node, why));
         }
     }

@@ -170,7 +170,7 @@ impl LeaderCheck {
                 "{client} in its life {} hears that it leads {role} in {epoch}, the epoch of {owner} in its life {}",
                 life.0, owner_life.0
             );
-            let fact = "the client hears of its election";
+            let fact = "the client process hears of its election";
             judge.fail(Failure::new(&SI2, summary).because(judge.now(), client.node, fact));
         }
     }

@@ -328,7 +328,7 @@ impl RoleTableCheck {
                     "{client} {wants} {id}, and the table does not say so after {took}; the bound is {}",
                     self.request_bound
                 );
-                let why = "the client makes this request";
+                let why = "the client process makes this request";
                 judge.fail(Failure::new(&V15, summary).because(open.1, client.node, why));
                 return;
             }
@@ -370,7 +370,7 @@ impl RoleTableCheck {
                     "a watcher of {id} at {client} is not told of change {latest} for {took}; the bound is {}",
                     self.request_bound
                 );
-                let why = "the client waits for a change that is agreed";
+                let why = "the client process waits for a change that is agreed";
                 judge.fail(Failure::new(&V15, summary).because(open_since, client.node, why));
                 return;
             }
@@ -432,7 +432,7 @@ impl RoleTableCheck {
             let home = config.home_of(id);
             let took = view.now().since(wait.since);
             let summary = format!(
-                "{id} has not returned to {home} for {took}, although a client there waits for it; the bound is {}",
+                "{id} has not returned to {home} for {took}, although a client process there waits for it; the bound is {}",
                 self.home_waits.bound
             );
             judge.fail(
@@ -450,8 +450,9 @@ impl RoleTableCheck {
         let is_deleted = |id| !roles.contains_key(&id);
         if let Some((id, wait)) = self.deletion_waits.follow(unused, is_deleted, step, judge) {
             let took = judge.now().since(wait.since);
-            let summary = format!("no client has used {id} for {took}, and it still exists");
-            let why = "no client leads or wants the role";
+            let summary =
+                format!("no client process has used {id} for {took}, and it still exists");
+            let why = "no client process leads or wants the role";
             judge.fail(Failure::new(&V23, summary).because_of(wait.step, why));
         }
     }

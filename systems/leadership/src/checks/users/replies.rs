@@ -115,7 +115,7 @@ impl CheckRule<Process> for ReplyCheck {
             Event::Replied { process, id, reply: &Layers::Upper(reply) } => {
                 if let Some(summary) = self.judge_reply(process, id, reply, view, judge) {
                     let failure = Failure::new(&SI5, summary);
-                    let why = "the client answers its user";
+                    let why = "the client process answers its user";
                     judge.fail(failure.because(view.now(), process.node, why));
                 }
             }
