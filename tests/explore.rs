@@ -158,6 +158,13 @@ fn a_stored_counterexample_can_be_replayed_and_run() {
 }
 
 #[test]
+fn a_counterexample_with_shared_disks_marks_the_planted_bug() {
+    let history = include_str!("../scenarios/audit/explore/disk-paxos/commits-in-phase-1.json");
+    let (_, printed, error) = run_on("replay --seed 0", history);
+    assert!(printed.contains("← the planted bug acts"), "{printed}{error}");
+}
+
+#[test]
 fn a_history_that_no_longer_applies_is_inconclusive() {
     let mut scenario = two_nodes();
     scenario["choices"] = json!([{ "what": { "deliver": 60_000 } }]);

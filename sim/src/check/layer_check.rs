@@ -8,15 +8,16 @@
 //! that shows which process held a role.
 
 use crate::check::{
-    Check, CopyableCheck, Curve, Failure, HighlightKind, PropertyCounts, Report, ReportTable,
-    RoleLane, View,
+    Check, CopyableCheck, Curve, Failure, HighlightKind, Property, PropertyCounts, Report,
+    ReportTable, RoleLane, View,
 };
 use crate::cluster::CrashedStep;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_core::networked::{DiskRequest, Message, Networked, RecordStored, SharesDisks};
 use interregnum_core::{
-    Contains, DiskPlace, DiskSlot, FingerprintHasher, Layered, Layers, Machine, ProcessId, Volume,
+    Contains, DiskPlace, DiskSlot, FingerprintHasher, Layered, Layers, Machine, ProcessId, Span,
+    Volume,
 };
 
 /// The events that end a leader's term without any action of the leader.
@@ -109,6 +110,8 @@ impl<U: Machine, L: Machine, C: ?Sized> LayerCheck<U, L, C> {
     }
 }
 
+// A default method would silently take the place of the layer's own.
+#[deny(clippy::missing_trait_methods)]
 impl<U: Layered<L>, L: Machine, C: Check<L> + ?Sized> Check<U> for LayerCheck<U, L, C> {
     fn interest(&self) -> EventKinds {
         self.interest
@@ -179,8 +182,25 @@ impl<U: Layered<L>, L: Machine, C: Check<L> + ?Sized> Check<U> for LayerCheck<U,
         (!self.excluded_properties.contains(&failure.property.id)).then_some(failure)
     }
 
+    fn judge_so_far(&mut self, view: View<'_, U>, report: &mut Report) {
+        let mut own = Report::excusing(self.excluded_properties.to_vec());
+        view.with_layer(|view| self.check.judge_so_far(view, &mut own));
+        for failure in own.failure.into_iter().chain(own.later_failures) {
+            report.fail(failure);
+        }
+    }
+
     fn counts(&self) -> Vec<(&'static str, u64)> {
         self.check.counts()
+    }
+
+    fn deviation_count(&self) -> u64 {
+        self.check.deviation_count()
+    }
+
+    /// The run would apply the limit to the clients of the whole system, and not to those of the layer.
+    fn service_limit(&self) -> Option<(&'static Property, Span)> {
+        None
     }
 
     fn lanes(&self) -> Vec<RoleLane> {

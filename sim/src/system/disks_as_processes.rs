@@ -1,10 +1,11 @@
 //! A system with its shared disks as processes, so that it can be searched. Checks see the same events as in a run.
 
 use super::{
-    Chunk, ClientContext, ClosedLoop, ExplorableSystem, Setup, SufficientSets, System, Tolerance,
-    Workload,
+    Chunk, ClientContext, ClosedLoop, EndOfClaims, ExplorableSystem, Setup, SufficientSets, System,
+    Tolerance, Workload,
 };
-use crate::check::{Check, LayerCheck, Property, View};
+use crate::check::{Check, LayerCheck, Property, View, layer_event};
+use crate::cluster::event::Event;
 use crate::cluster::{Deployed, Deployment};
 use crate::scenario::Mistake;
 use interregnum_core::networked::{Message, Networked, SharesDisks};
@@ -94,6 +95,14 @@ impl<S: System<Process: SharesDisks>> System for DisksAsProcesses<S> {
 
     fn calm_bound(&self, setup: &Setup<'_, Self>) -> Span {
         self.0.calm_bound(&inner_setup(setup))
+    }
+
+    fn parts(&self) -> &'static [&'static str] {
+        self.0.parts()
+    }
+
+    fn ends_claims(event: &Event<'_, Process<S>>) -> Option<EndOfClaims> {
+        S::ends_claims(&layer_event(event)?)
     }
 
     fn is_answer(reply: &<S::Process as Machine>::Reply) -> bool {
