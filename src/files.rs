@@ -44,6 +44,13 @@ pub(crate) fn persist(file: NamedTempFile, path: &Path) -> Result<(), String> {
     })
 }
 
+/// Makes the names in a folder survive a power failure. Windows and some file systems cannot do that, which is no error.
+pub(crate) fn sync_folder(folder: &Path) {
+    if let Ok(folder) = fs::File::open(or_current_folder(folder)) {
+        _ = folder.sync_all();
+    }
+}
+
 /// Writes a temporary file with this text.
 pub(crate) fn write_temporary_file(folder: &Path, text: &str) -> io::Result<NamedTempFile> {
     fs::create_dir_all(folder)?;

@@ -179,6 +179,41 @@ fn a_resumed_campaign_counts_the_retries_of_a_scenario_that_it_has_removed() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
+fn a_resumed_campaign_retries_a_finding_that_has_lost_its_smallest_scenario() {
+    let folder = Folder::new();
+    with_limit(&folder, 100);
+    folder.run("fuzz limit.json --seeds 1 --seed 1 --reduction 0% --out out");
+    with_limit(&folder, 20_000);
+    let smallest = format!("out/findings/{}/smallest.json", only_finding(&folder));
+    folder.write(&smallest, folder.read_json("limit.json"));
+    folder.write("other.json", folder.read_json("limit.json"));
+    let campaign = "fuzz other.json --seeds 1 --resume --reduction 0% --out out";
+    folder.run(campaign);
+    // A kill leaves this state if it comes after the campaign has removed the file, and before the journal says why.
+    fs::remove_file(folder.join(&smallest)).unwrap();
+    let (_, _, error) = folder.run(campaign);
+    assert_eq!(folder.read_json("out/fuzz.json")["seeds"], 21, "{error}");
+}
+
+#[test]
+#[ignore = "needs strace (.ci/run)"]
+fn a_finding_is_synced_with_its_list_of_files_and_its_folders() {
+    let folder = Folder::new();
+    with_limit(&folder, 100);
+    let mut strace = std::process::Command::new("strace");
+    strace.args(["-fqqy", "-efsync,fdatasync", "-osyncs", env!("CARGO_BIN_EXE_interregnum")]);
+    strace.args("fuzz limit.json --seeds 1 --seed 1 --reduction 0% --out out".split(' '));
+    strace.current_dir(folder.path()).output().unwrap();
+    let finding = format!("out/findings/{}", only_finding(&folder));
+    let list = format!("{finding}/.interregnum-files");
+    let syncs = folder.read("syncs");
+    for path in [&list, &finding, "out/findings", "out"] {
+        assert!(syncs.contains(&format!("/{path}>")), "{path} is not synced: {syncs}");
+    }
+}
+
+#[test]
 fn a_changed_limit_starts_a_new_campaign() {
     let folder = Folder::new();
     for (limit, expected) in [(20_000, 0), (100, 1)] {

@@ -189,7 +189,12 @@ pub(crate) fn place_file(
     // The earlier line stays. So if the command is killed here, neither content is taken for a change.
     if !list.contains(&entry) {
         let list = fs::File::options().create(true).append(true).open(folder.join(LIST_FILE));
-        list.and_then(|mut list| list.write_all(entry.to_line().as_bytes())).map_err(with_path)?;
+        let mut list = list.map_err(with_path)?;
+        list.write_all(entry.to_line().as_bytes()).map_err(with_path)?;
+        // If a power failure lost this line, later campaigns would take the file of a finding for a user's change.
+        if unlisted == Unlisted::Replace {
+            list.sync_data().map_err(with_path)?;
+        }
     }
     persist(file, &folder.join(&entry.path))?;
     Ok(entry)

@@ -4,7 +4,7 @@
 use super::CampaignPlan;
 use super::source::Source;
 use super::status::CampaignStatus;
-use crate::files::{persist, write_error, write_temporary_files};
+use crate::files::{persist, sync_folder, write_error, write_temporary_files};
 use crate::output::node_folders::replace_folder;
 use crate::output::report_folder::{FINDING_FILE, NODES_FOLDER, Unlisted, place_file};
 use crate::signals::is_interrupted;
@@ -59,9 +59,8 @@ pub(super) fn known_scenarios(out: &Path) -> Result<Vec<PathBuf>, String> {
 
 /// Takes the file of a retry as the journal names it, and returns the file that a resumed campaign loads. The campaign itself
 /// removes a smallest scenario when another file shows the finding, and the retries that it has made still count.
-pub(super) fn file_to_resume(retried: PathBuf, found: &[FoundBug]) -> PathBuf {
-    let is_smallest_of = |bug: &FoundBug| retried.ends_with(Path::new(&bug.id).join(SMALLEST_FILE));
-    if found.iter().any(is_smallest_of) && !retried.exists() {
+pub(super) fn file_to_resume(retried: PathBuf) -> PathBuf {
+    if retried.ends_with(SMALLEST_FILE) && !retried.exists() {
         return retried.with_file_name(SCENARIO_FILE);
     }
     retried
@@ -299,10 +298,13 @@ pub(super) fn write_files(folder: &Path, files: &[ReportFile]) -> Result<(), Str
     for (file, name) in write_temporary_files(folder, files)? {
         file.as_file().sync_all().map_err(|error| write_error(&folder.join(name), &error))?;
         place_finding_file(folder, file, name)?;
+        if let Some((subfolder, _)) = name.rsplit_once('/') {
+            sync_folder(&folder.join(subfolder));
+        }
     }
-    // Windows and some file systems cannot sync a folder.
-    if let Ok(folder) = fs::File::open(folder) {
-        _ = folder.sync_all();
+    // The folder may be new, and so may the folder `findings` in that of the campaign.
+    for ancestor in folder.ancestors().take(3) {
+        sync_folder(ancestor);
     }
     Ok(())
 }

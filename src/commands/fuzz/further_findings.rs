@@ -4,7 +4,7 @@
 //! no finding is lost if the campaign is killed, and none is listed twice when the campaign continues.
 
 use super::findings::FINDINGS_FOLDER;
-use crate::files::write_error;
+use crate::files::{sync_folder, write_error};
 use interregnum_core::Fingerprint;
 use interregnum_reports::fuzz::{CampaignResults, FurtherFinding};
 use interregnum_reports::stored;
@@ -56,12 +56,14 @@ impl FurtherFindings {
 
     fn append(&mut self, further: &FurtherFinding) -> io::Result<()> {
         if self.file.is_none() {
-            fs::create_dir_all(self.path.parent().unwrap_or(Path::new("")))?;
+            let folder = self.path.parent().unwrap_or(Path::new(""));
+            fs::create_dir_all(folder)?;
             // Windows cannot shorten a file that is open for appending.
             let mut file =
                 File::options().create(true).write(true).truncate(false).open(&self.path)?;
             file.set_len(self.complete_bytes)?;
             file.seek(SeekFrom::End(0))?;
+            sync_folder(folder);
             self.file = Some(file);
         }
         let line = serde_json::to_string(further)? + "\n";

@@ -3,7 +3,7 @@
 //! Each line contains the whole state, and the last intact line is used. A line begins with a hash of the rest, which
 //! shows if it was cut or damaged. Runs after the last intact line are repeated, with the same results.
 
-use crate::files::{persist, write_error, write_temporary_file};
+use crate::files::{persist, sync_folder, write_error, write_temporary_file};
 use crate::output::report_folder::JOURNAL_FILE;
 use interregnum_core::Fingerprint;
 use interregnum_reports::format_count;
@@ -83,6 +83,7 @@ impl Journal {
         };
         let file = write_first_line().map_err(|error: io::Error| write_error(&path, &error))?;
         persist(file, &path)?;
+        sync_folder(folder);
         let file = File::options().append(true).open(&path);
         let file = file.map_err(|error| write_error(&path, &error))?;
         Ok(Self { path, file, line_count: 1 })
