@@ -190,7 +190,7 @@ fn a_resumed_campaign_retries_a_finding_that_has_lost_its_smallest_scenario() {
     folder.write("other.json", folder.read_json("limit.json"));
     let campaign = "fuzz other.json --seeds 1 --resume --reduction 0% --out out";
     folder.run(campaign);
-    // A kill leaves this state if it comes after the campaign has removed the file, and before the journal says why.
+    // A kill leaves this state if it comes after the campaign has removed the file, and before the journal names the finding.
     fs::remove_file(folder.join(&smallest)).unwrap();
     let (_, _, error) = folder.run(campaign);
     assert_eq!(folder.read_json("out/fuzz.json")["seeds"], 21, "{error}");

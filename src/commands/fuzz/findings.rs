@@ -59,11 +59,16 @@ pub(super) fn known_scenarios(out: &Path) -> Result<Vec<PathBuf>, String> {
 
 /// Takes the file of a retry as the journal names it, and returns the file that a resumed campaign loads. The campaign itself
 /// removes a smallest scenario when another file shows the finding, and the retries that it has made still count.
-pub(super) fn file_to_resume(retried: PathBuf) -> PathBuf {
-    if retried.ends_with(SMALLEST_FILE) && !retried.exists() {
-        return retried.with_file_name(SCENARIO_FILE);
+pub(super) fn file_to_resume(out: &Path, retried: PathBuf) -> PathBuf {
+    if !retried.ends_with(SMALLEST_FILE) || retried.exists() {
+        return retried;
     }
-    retried
+    let id = retried.parent().and_then(Path::file_name).unwrap_or_default();
+    // If the finding still names a smallest scenario, the user has moved that file away.
+    match read_finding(out, &id.to_string_lossy()) {
+        Some(stored) if stored.found.smallest.is_none() => retried.with_file_name(SCENARIO_FILE),
+        _ => retried,
+    }
 }
 
 fn scenario_in(folder: &Path) -> Option<PathBuf> {
@@ -150,7 +155,9 @@ pub(super) fn store_finding(
         write_files(&folder, &[scenario_file(SCENARIO_FILE, &scenario)])?;
     }
     if is_outdated {
-        // It would be retried in place of the new scenario. A finding that was not reduced has no such file.
+        // After a kill, this tells `file_to_resume` that the campaign has removed the smallest scenario.
+        write_finding(plan, finding_file, None)?;
+        // That one would be retried in place of the new scenario. A finding that was not reduced has no such file.
         _ = fs::remove_file(folder.join(SMALLEST_FILE));
     }
     let source = if is_new || is_outdated { source } else { earlier.or(source) };

@@ -169,7 +169,7 @@ impl<'s> CampaignPlan<'s> {
                     Err(_) => PathBuf::from(text),
                 };
                 let retried = earlier.known_findings().map(|summary| to_path(&summary.case.path));
-                retried.map(findings::file_to_resume).collect()
+                retried.map(|path| findings::file_to_resume(out, path)).collect()
             }
             None => self.files_to_retry(io)?,
         };
