@@ -157,7 +157,7 @@ pub(super) fn store_finding(
     if is_outdated {
         // After a kill, this tells `file_to_resume` that the campaign has removed the smallest scenario.
         write_finding(plan, finding_file, None)?;
-        // That one would be retried in place of the new scenario. A finding that was not reduced has no such file.
+        // The smallest scenario would be retried in place of the new one. A finding that was not reduced has none.
         _ = fs::remove_file(folder.join(SMALLEST_FILE));
     }
     let source = if is_new || is_outdated { source } else { earlier.or(source) };
