@@ -4,8 +4,11 @@ mod blocks;
 mod election;
 mod lease;
 mod numbers;
+#[cfg(unix)]
+mod own_host;
 mod raft;
 mod register;
+mod retry_storm;
 mod store_lease;
 mod two_phase_commit;
 

@@ -4,17 +4,18 @@
 //! the transaction then aborts it ("presumed abort").
 
 use interregnum_testkit::prelude::*;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, StableHash)]
-enum State {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, StableHash, Serialize, Deserialize)]
+pub(crate) enum State {
     Prepared,
     Committed,
     Aborted,
 }
 
-#[derive(Clone, Debug, StableHash)]
-enum Message {
+#[derive(Clone, Debug, StableHash, Serialize, Deserialize)]
+pub(crate) enum Message {
     Prepare(CallId),
     /// `Prepared` or `Aborted`.
     Vote(CallId, State),
@@ -23,7 +24,7 @@ enum Message {
 }
 
 #[derive(Debug)]
-struct Coordinator {
+pub(crate) struct Coordinator {
     committed: Storage<Self>,
     /// The participants that have agreed, for each open transaction.
     votes: BTreeMap<CallId, NodeSet>,
@@ -81,7 +82,7 @@ impl Coordinator {
 }
 
 #[derive(Debug)]
-struct Participant {
+pub(crate) struct Participant {
     /// The changes of `states`.
     log: Storage<Self>,
     states: BTreeMap<CallId, State>,
@@ -145,8 +146,7 @@ impl Participant {
     }
 }
 
-#[test]
-fn all_nodes_decide_alike() {
+pub(crate) fn simulation() -> Simulation<Mixed<Coordinator>> {
     Simulation::<Coordinator>::of_kind("coordinator", 1, |_, kinds| kinds.nodes("participant"))
         .kind::<Participant>("participant", 3, |_, kinds| kinds.first("coordinator"))
         .needs("participant", 3)
@@ -171,5 +171,9 @@ fn all_nodes_decide_alike() {
             (!committed.is_empty()).then_some(Ok(()))
         })
         .planted_bugs(["aborts-after-timeout", "commits-with-majority", "announces-early"])
-        .assert_holds(0..50);
+}
+
+#[test]
+fn all_nodes_decide_alike() {
+    simulation().assert_holds(0..50);
 }

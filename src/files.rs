@@ -1,14 +1,30 @@
 //! Writes files, each completely or not at all, and puts the errors of files into plain words.
 
+use interregnum_core::{Fingerprint, FingerprintHasher};
 use interregnum_reports::documents::ReportFile;
 use std::fs;
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind, Read, Write};
 use std::path::Path;
 use tempfile::NamedTempFile;
 
 /// The beginning of the names of incomplete files, and the number of random digits after it.
 const TEMPORARY_PREFIX: &str = ".interregnum-";
 const TEMPORARY_DIGITS: usize = 8;
+
+/// The most bytes of a file that are held in memory for its hash. Stored hashes depend on this number.
+const HASHED_BYTES: u64 = 16 << 20;
+
+/// Returns the hash of a file's content.
+pub(crate) fn hash_of(path: &Path) -> io::Result<Fingerprint> {
+    let file = fs::File::open(path)?;
+    let mut hasher = FingerprintHasher::default();
+    let mut piece = Vec::new();
+    while (&file).take(HASHED_BYTES).read_to_end(&mut piece)? > 0 {
+        hasher.add_bytes(&piece);
+        piece.clear();
+    }
+    Ok(hasher.fingerprint())
+}
 
 /// Writes these files below `folder` and replaces earlier ones. All are written under temporary names first. An error
 /// message names the file.

@@ -1,26 +1,26 @@
 //! The kinds of faults that real programs get only with `--further-faults`.
 
-use interregnum_sim::scenario::AnyKind;
+use interregnum_sim::scenario::ChaosKind;
 
 /// Each has its name on the command line, and is in `all` if every correct server must survive it. The others destroy synced
 /// data or change the addresses or names of nodes.
-const KINDS: [(&str, AnyKind, bool); 16] = [
-    ("clock-rate", AnyKind::ClockRate, true),
-    ("clock-step", AnyKind::ClockStep, true),
-    ("disk-error", AnyKind::DiskError, true),
-    ("full-disk", AnyKind::FullDisk, true),
-    ("hung-disk", AnyKind::HungDisk, true),
-    ("dead-disk", AnyKind::DeadDisk, true),
-    ("signal-term", AnyKind::SignalTerm, true),
-    ("no-descriptors", AnyKind::NoDescriptors, true),
-    ("new-address", AnyKind::NewAddress, false),
-    ("unknown-name", AnyKind::UnknownName, false),
-    ("torn-write", AnyKind::TornWrite, false),
-    ("rot", AnyKind::Rot, false),
-    ("bad-sector", AnyKind::BadSector, false),
-    ("blank-disk", AnyKind::BlankDisk, false),
-    ("lost-write", AnyKind::LostWrite, false),
-    ("misdirected-write", AnyKind::MisdirectedWrite, false),
+const KINDS: [(&str, ChaosKind, bool); 16] = [
+    ("clock-rate", ChaosKind::ClockRate, true),
+    ("clock-step", ChaosKind::ClockStep, true),
+    ("disk-error", ChaosKind::DiskError, true),
+    ("full-disk", ChaosKind::FullDisk, true),
+    ("hung-disk", ChaosKind::HungDisk, true),
+    ("dead-disk", ChaosKind::DeadDisk, true),
+    ("signal-term", ChaosKind::SignalTerm, true),
+    ("no-descriptors", ChaosKind::NoDescriptors, true),
+    ("new-address", ChaosKind::NewAddress, false),
+    ("unknown-name", ChaosKind::UnknownName, false),
+    ("torn-write", ChaosKind::TornWrite, false),
+    ("rot", ChaosKind::Rot, false),
+    ("bad-sector", ChaosKind::BadSector, false),
+    ("blank-disk", ChaosKind::BlankDisk, false),
+    ("lost-write", ChaosKind::LostWrite, false),
+    ("misdirected-write", ChaosKind::MisdirectedWrite, false),
 ];
 const ALL: &str = "all";
 
@@ -61,8 +61,8 @@ impl FurtherFaults {
     }
 
     /// Returns `chaos.kinds`, or `None` for the default. A list replaces the default kinds of real programs, so it repeats them.
-    pub(crate) fn with_default_kinds(self) -> Option<Vec<AnyKind>> {
-        use AnyKind::*;
+    pub(crate) fn with_default_kinds(self) -> Option<Vec<ChaosKind>> {
+        use ChaosKind::*;
         if self == Self::default() {
             return None;
         }
@@ -87,7 +87,7 @@ impl FurtherFaults {
 }
 
 /// Returns the names of the kinds of `all` that are not among these.
-pub(crate) fn missing_in(kinds: &[AnyKind]) -> Vec<&'static str> {
+pub(crate) fn missing_in(kinds: &[ChaosKind]) -> Vec<&'static str> {
     let missing = KINDS.iter().filter(|(_, kind, is_in_all)| *is_in_all && !kinds.contains(kind));
     missing.map(|(name, ..)| *name).collect()
 }

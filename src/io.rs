@@ -1,7 +1,6 @@
 //! The output of the command. Results go to standard output, everything else to standard error.
 
 use crate::args::Color;
-use crate::charset::Charset;
 use crate::exit::{CliResult, Exit};
 use crate::files::plain_io_error;
 use interregnum_reports::terminal::{self, TerminalStyle};
@@ -14,8 +13,6 @@ pub struct Io {
     stderr: Box<dyn Write + Send>,
     stdout_style: TerminalStyle,
     stderr_style: TerminalStyle,
-    stdout_charset: Charset,
-    stderr_charset: Charset,
     is_stdout_terminal: bool,
     is_stderr_terminal: bool,
     /// True if these are the streams of this process. Only then does the command handle signals.
@@ -45,8 +42,6 @@ impl Io {
         Self {
             stdout_style: TerminalStyle { color: false, width: width(is_stdout_terminal) },
             stderr_style: TerminalStyle { color: false, width: width(is_stderr_terminal) },
-            stdout_charset: Charset::of_stream(is_stdout_terminal),
-            stderr_charset: Charset::of_stream(is_stderr_terminal),
             is_stdout_terminal,
             is_stderr_terminal,
             uses_process_streams: true,
@@ -62,8 +57,6 @@ impl Io {
             stderr,
             stdout_style: TerminalStyle::PLAIN,
             stderr_style: TerminalStyle::PLAIN,
-            stdout_charset: Charset::Utf8,
-            stderr_charset: Charset::Utf8,
             is_stdout_terminal: false,
             is_stderr_terminal: false,
             uses_process_streams: false,
@@ -100,10 +93,6 @@ impl Io {
         self.stderr_style
     }
 
-    pub(crate) const fn stderr_charset(&self) -> Charset {
-        self.stderr_charset
-    }
-
     /// Returns true if standard error is a terminal.
     pub(crate) const fn is_stderr_terminal(&self) -> bool {
         self.is_stderr_terminal
@@ -121,10 +110,7 @@ impl Io {
 
     /// Writes whole lines to standard output.
     pub(crate) fn print(&mut self, text: &str) {
-        // JSON and XML are data, whose texts must not depend on the locale.
-        let is_document = text.starts_with('{') || text.starts_with("<?xml");
-        let charset = if is_document { Charset::Utf8 } else { self.stdout_charset };
-        self.print_verbatim(&charset.convert(&without_runner_commands(text)));
+        self.print_verbatim(&without_runner_commands(text));
     }
 
     /// Writes to standard output, even lines that GitHub's runner takes for commands.
@@ -136,7 +122,7 @@ impl Io {
     /// Writes to standard error. Failures are ignored.
     pub(crate) fn print_note(&mut self, text: &str) {
         let text = without_runner_commands(text).replace("##[", "##·[");
-        let _ = self.stderr.write_all(self.stderr_charset.convert(&text).as_bytes());
+        let _ = self.stderr.write_all(text.as_bytes());
         let _ = self.stderr.flush();
     }
 

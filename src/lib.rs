@@ -9,9 +9,7 @@
 #![forbid(unsafe_code)]
 
 mod args;
-mod charset;
 mod commands;
-mod compat;
 mod exit;
 mod files;
 mod further_faults;
@@ -21,11 +19,10 @@ mod output;
 mod program;
 mod progress;
 mod signals;
+mod used_paths;
 mod version;
 mod workload;
 
-#[expect(deprecated, reason = "programs may still use the former names")]
-pub use compat::{command, command_from, command_of};
 pub use exit::Exit;
 pub use io::Io;
 pub use program::Program;
@@ -57,16 +54,16 @@ pub fn builtin() -> Registry {
 }
 
 /// Runs the command with the process's own arguments, streams and signals.
-#[must_use]
 pub fn run_command(registry: Registry) -> ExitCode {
     run_program(&Program::new(registry))
 }
 
 /// Runs the command of another program with the process's own arguments, streams and signals.
-#[must_use]
 pub fn run_program(program: &Program) -> ExitCode {
     let mut io = Io::standard_streams();
     silence_panics();
+    #[cfg(unix)]
+    signals::survive_file_limit();
     let exit = run_program_with_args(program, std::env::args_os(), &mut io);
     #[cfg(unix)]
     signals::end_after_ctrl_c();
@@ -85,6 +82,7 @@ where
     };
     io.set_color(args.color);
     let run = || {
+        commands::withdraw_earlier_report(&args.command, io)?;
         let mut own = None;
         let mut workload = None;
         if let Some(path) = &args.programs {

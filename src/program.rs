@@ -79,6 +79,23 @@ impl Program {
         Version::parse(&self.version)
     }
 
+    /// Returns true if the version names all sources of the command's own file.
+    pub(crate) fn is_named_by_version(&self) -> bool {
+        let mut version = self.version_parts();
+        // `run_command` gives the simulator's version to the systems of any crate. A subject replaces those systems.
+        let has_only_own_systems =
+            version.subject.take().is_some() || self.has_only_builtin_systems();
+        version.is_exact() && has_only_own_systems
+    }
+
+    fn has_only_builtin_systems(&self) -> bool {
+        #[cfg(feature = "systems")]
+        let builtin = crate::builtin();
+        #[cfg(not(feature = "systems"))]
+        let builtin = Registry::new();
+        self.registry.iter().all(|system| builtin.find(system.id()).is_some())
+    }
+
     /// Returns true if a run that ends in an error has mostly met a limit of the simulator, and no mistake in it.
     pub(crate) fn may_refuse_runs(&self) -> bool {
         self.registry.iter().all(|system| system.profile().may_be_refused)
@@ -116,13 +133,14 @@ impl Program {
 
     /// Describes a scenario for reports, with the notation of its system.
     pub(crate) fn scenario_info(&self, path: &Path, loaded: &LoadedScenario) -> ScenarioInfo {
-        let notation = self.registry.find(&loaded.scenario.system).map(AnySystem::notation);
+        let notation =
+            self.registry.find(&loaded.scenario.system).map(|system| system.description().notation);
         ScenarioInfo::new(&path.display().to_string(), &loaded.scenario, loaded.hash)
             .with_notation(notation.unwrap_or_default())
     }
 
     pub(crate) fn node_names(&self, loaded: &LoadedScenario) -> NodeNames {
         let system = self.registry.find(&loaded.scenario.system);
-        system.map(|system| NodeNames::of(&system.node_kinds())).unwrap_or_default()
+        system.map(|system| NodeNames::of(system.description().node_kinds)).unwrap_or_default()
     }
 }

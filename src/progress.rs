@@ -1,10 +1,10 @@
 //! Progress of long commands on standard error.
 
-use crate::charset::Charset;
 use crate::io::Io;
 use crate::signals::{catch_interrupts, is_interrupted};
 use indicatif::{HumanDuration, ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
-use interregnum_reports::{format_count, format_number};
+use interregnum_reports::{format_count, format_number, format_time};
+use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::outcome::Outcome;
 use interregnum_sim::run::monitor::Monitor;
 use std::io::Write;
@@ -23,13 +23,12 @@ const LINE_INTERVAL: Duration = Duration::from_secs(10);
 pub(crate) struct StatusLine {
     bar: Option<ProgressBar>,
     prints_lines: bool,
-    charset: Charset,
     last_shown: Mutex<Instant>,
 }
 
 impl StatusLine {
     pub(crate) fn new(io: &Io, quiet: bool) -> Self {
-        let bar = (io.is_stderr_terminal() && !quiet).then(|| status_bar(io.stderr_charset()));
+        let bar = (io.is_stderr_terminal() && !quiet).then(status_bar);
         Self::with_bar(io, quiet, bar)
     }
 
@@ -38,12 +37,7 @@ impl StatusLine {
             catch_interrupts();
         }
         let prints_lines = bar.is_none() && !quiet && io.handles_signals();
-        Self {
-            bar,
-            prints_lines,
-            charset: io.stderr_charset(),
-            last_shown: Mutex::new(Instant::now()),
-        }
+        Self { bar, prints_lines, last_shown: Mutex::new(Instant::now()) }
     }
 
     /// Returns true if each update is a line in a log.
@@ -64,7 +58,7 @@ impl StatusLine {
         {
             *last_shown = Instant::now();
             match &self.bar {
-                Some(bar) => bar.set_message(self.charset.convert(&line).into_owned()),
+                Some(bar) => bar.set_message(line),
                 // Runs go on without a reader.
                 None => drop(writeln!(std::io::stderr(), "{line}")),
             }
@@ -94,9 +88,12 @@ impl Monitor for StatusLine {
 
     fn finished(&self, _: &Outcome) {}
 
+    fn see_long_run(&self, now: TrueTime, end: TrueTime) {
+        self.update(|| Some(describe_long_run(now, end)));
+    }
+
     fn show_progress(&self, line: &str) {
         if self.prints_lines || self.bar.is_some() {
-            let line = self.charset.convert(line);
             self.suspend(|| drop(writeln!(std::io::stderr(), "{line}")));
         }
     }
@@ -112,7 +109,7 @@ pub(crate) struct RunProgress {
     started: Instant,
     /// A single run has no bar, but may still be followed by a search.
     is_on_terminal: bool,
-    last_told_search: Mutex<Instant>,
+    last_told: Mutex<Instant>,
     /// The number of planted bugs that are done, if these are counted instead of runs.
     finished_bugs: Option<AtomicU64>,
 }
@@ -140,8 +137,8 @@ impl RunProgress {
 
     fn start(io: &Io, total: u64, quiet: bool, finished_bugs: Option<AtomicU64>) -> Self {
         let unit = if finished_bugs.is_some() { "planted bugs" } else { "runs" };
-        let bar = (io.is_stderr_terminal() && !quiet && total > 1)
-            .then(|| progress_bar(total, unit, io.stderr_charset()));
+        let bar =
+            (io.is_stderr_terminal() && !quiet && total > 1).then(|| progress_bar(total, unit));
         Self {
             line: StatusLine::with_bar(io, quiet, bar),
             total,
@@ -150,7 +147,7 @@ impl RunProgress {
             failure_count: AtomicU64::new(0),
             started: Instant::now(),
             is_on_terminal: io.is_stderr_terminal() && !quiet,
-            last_told_search: Mutex::new(Instant::now()),
+            last_told: Mutex::new(Instant::now()),
             finished_bugs,
         }
     }
@@ -165,6 +162,15 @@ impl RunProgress {
         let failed = self.failure_count.fetch_add(1, Ordering::Relaxed) + 1;
         if let Some(bar) = &self.line.bar {
             bar.set_message(format_number(failed));
+        }
+    }
+
+    /// Prints a line about the work within one run or search, unless one was printed lately.
+    fn tell(&self, line: &str) {
+        let mut last_told = self.last_told.lock().unwrap_or_else(PoisonError::into_inner);
+        if last_told.elapsed() >= LINE_INTERVAL && (self.line.prints_lines || self.is_on_terminal) {
+            *last_told = Instant::now();
+            self.line.suspend(|| drop(writeln!(std::io::stderr(), "{line}")));
         }
     }
 
@@ -194,16 +200,14 @@ impl Monitor for RunProgress {
     }
 
     fn see_further_seeds(&self, count: u64) {
-        let mut last_told = self.last_told_search.lock().unwrap_or_else(PoisonError::into_inner);
-        if last_told.elapsed() >= LINE_INTERVAL {
-            *last_told = Instant::now();
-            let seeds = format_count(count, "further seed");
-            let line =
-                format!("The expected failure has not shown yet. The search has tried {seeds}.");
-            if self.line.prints_lines || self.is_on_terminal {
-                self.line.suspend(|| drop(writeln!(std::io::stderr(), "{line}")));
-            }
-        }
+        let seeds = format_count(count, "further seed");
+        self.tell(&format!(
+            "The expected failure has not shown yet. The search has tried {seeds}."
+        ));
+    }
+
+    fn see_long_run(&self, now: TrueTime, end: TrueTime) {
+        self.tell(&describe_long_run(now, end));
     }
 
     fn finished(&self, outcome: &Outcome) {
@@ -218,6 +222,10 @@ impl Monitor for RunProgress {
     }
 }
 
+fn describe_long_run(now: TrueTime, end: TrueTime) -> String {
+    format!("A long run has simulated {} of {}.", format_time(now.0), format_time(end.0))
+}
+
 /// Returns a count per second. A low rate has two decimals, because a run of real programs takes seconds.
 pub(crate) fn format_rate(count: u64, seconds: u64) -> String {
     let whole = count / seconds;
@@ -229,12 +237,9 @@ pub(crate) fn format_rate(count: u64, seconds: u64) -> String {
 }
 
 /// Returns a status line on standard error, for work whose total amount is not known.
-fn status_bar(charset: Charset) -> ProgressBar {
-    let mut style = ProgressStyle::with_template("{spinner} {wide_msg}")
+fn status_bar() -> ProgressBar {
+    let style = ProgressStyle::with_template("{spinner} {wide_msg}")
         .unwrap_or_else(|_| ProgressStyle::default_spinner());
-    if charset == Charset::Ascii {
-        style = style.tick_chars("|/-\\ ");
-    }
     let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr());
     bar.set_style(style);
     bar.enable_steady_tick(BAR_INTERVAL);
@@ -249,13 +254,13 @@ fn write_pace(state: &ProgressState, line: &mut dyn std::fmt::Write) {
     }
 }
 
-fn progress_bar(total: u64, unit: &str, charset: Charset) -> ProgressBar {
+fn progress_bar(total: u64, unit: &str) -> ProgressBar {
     let style = ProgressStyle::with_template(&format!(
         "  {{bar:40.cyan/dim}} {{human_pos}} of {{human_len}} {unit}, {{msg}} failed{{pace}}",
     ))
     .unwrap_or_else(|_| ProgressStyle::default_bar());
     let bar = ProgressBar::with_draw_target(Some(total), ProgressDrawTarget::stderr());
-    bar.set_style(style.with_key("pace", write_pace).progress_chars(&charset.convert("━╸─")));
+    bar.set_style(style.with_key("pace", write_pace).progress_chars("━╸─"));
     bar.set_message("0");
     bar.enable_steady_tick(BAR_INTERVAL);
     bar

@@ -7,9 +7,9 @@
 use crate::further_faults::{self, FurtherFaults};
 use interregnum_core::Span;
 use interregnum_sim::check::transactions::IsolationModel;
-pub(crate) use interregnum_sim::internal::PROGRAMS_SYSTEM;
 use interregnum_sim::registry::AnySystem;
-use interregnum_sim::scenario::{AnyKind, CommandKind, Duration, Scenario, format_json};
+use interregnum_sim::scenario::{ChaosKind, CommandKind, Duration, Scenario, format_json};
+pub(crate) use interregnum_sim::system::profile::PROGRAMS_SYSTEM;
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
@@ -147,7 +147,7 @@ impl<'w> WorkloadScenario<'w> {
         }
         let is_calm = nodes == Nodes::ProgramsWithoutFaults;
         if is_calm {
-            chaos["kinds"] = json!([AnyKind::Command]);
+            chaos["kinds"] = json!([ChaosKind::Command]);
             chaos["exact"] = true.into();
         }
         let has_chaos = !is_calm || has_random_commands(system);
@@ -197,7 +197,7 @@ impl Nodes {
         match self {
             Self::Module { count, .. } => count.into(),
             Self::Programs(_) | Self::ProgramsWithoutFaults => {
-                system.node_kinds().iter().map(|kind| kind.nodes.len()).sum()
+                system.description().node_kinds.iter().map(|kind| kind.nodes.len()).sum()
             }
         }
     }
@@ -229,18 +229,15 @@ fn has_random_commands(system: &dyn AnySystem) -> bool {
 
 /// Returns true for real programs whose file has no client.
 pub(crate) fn lacks_client(system: &dyn AnySystem) -> bool {
-    let kinds = system.node_kinds();
+    let kinds = system.description().node_kinds;
     system.id() == PROGRAMS_SYSTEM && !kinds.is_empty() && kinds.iter().all(|kind| !kind.is_client)
 }
 
 /// Names the further faults that a scenario with random faults for real programs does not try, if there are any.
 pub(crate) fn describe_untried(scenario: &Scenario) -> Option<String> {
-    let untried = further_faults::missing_in(&scenario.random_kinds().unwrap_or_default());
-    if scenario.system != PROGRAMS_SYSTEM
-        || scenario.chaos.is_none()
-        || scenario.has_exact_kinds()
-        || untried.is_empty()
-    {
+    let chaos = scenario.chaos.as_ref()?;
+    let untried = further_faults::missing_in(chaos.kinds.as_deref().unwrap_or_default());
+    if scenario.system != PROGRAMS_SYSTEM || chaos.exact || untried.is_empty() {
         return None;
     }
     Some(format!(

@@ -63,7 +63,7 @@ fn every_planted_bug_has_a_command_line_that_reproduces_it() {
 /// With one seed, the first bug is not caught.
 #[test]
 fn a_surviving_bug_is_printed_before_the_next_one_is_tried() {
-    let uncaught = "paxos/value-pick-lowest";
+    let uncaught = "paxos/ballots-tie";
     let args = ["audit", "--mutant", uncaught, "--mutant", ID, "--seeds", "1"];
     let (exit, text, stderr) = interregnum(&args);
     assert_eq!(exit, Exit::Failed, "{text}");
@@ -93,8 +93,8 @@ fn an_audit_that_tries_nothing_does_not_pass() {
     assert_eq!(interregnum(&["audit", "--mutant", ID, "--seeds", "0"]).0, Exit::Nothing);
 }
 
-/// Returns the only file in the folder of shrunk scenarios.
-fn shrunk_scenario(out: &Path) -> PathBuf {
+/// Returns the only file in the folder of reduced scenarios.
+fn reduced_scenario(out: &Path) -> PathBuf {
     let mut files = fs::read_dir(out.join("regressions")).unwrap();
     let file = files.next().unwrap().unwrap().path();
     assert!(files.next().is_none());
@@ -103,7 +103,7 @@ fn shrunk_scenario(out: &Path) -> PathBuf {
 
 #[test]
 #[ignore = "needs several seconds (.ci/run)"]
-fn a_caught_bug_is_stored_as_a_shrunk_scenario_that_fails_again() {
+fn a_caught_bug_is_stored_as_a_reduced_scenario_that_fails_again() {
     let folder = Folder::new();
     let out = folder.join("new/audit");
     let path = out.display().to_string();
@@ -114,7 +114,7 @@ fn a_caught_bug_is_stored_as_a_shrunk_scenario_that_fails_again() {
     let kept: Value = serde_json::from_slice(&fs::read(out.join("audit.json")).unwrap()).unwrap();
     assert_eq!(kept, results);
 
-    let file = shrunk_scenario(&out).display().to_string();
+    let file = reduced_scenario(&out).display().to_string();
     assert_eq!(row["reduced"], file);
     assert_eq!(interregnum(&["scenario", "check", &file]).0, Exit::Passed);
     let run = run_for_json(&["run", &file, "--format", "json"]);
@@ -130,7 +130,7 @@ fn a_caught_bug_is_stored_as_a_shrunk_scenario_that_fails_again() {
 fn a_slot_that_is_applied_before_it_is_chosen_is_a_violation() {
     let planted = "paxos/votes-across-ballots";
     let file = format!("scenarios/audit/{planted}.json");
-    let (_, text, _) = interregnum(&["run", &file, "--seed", "1", "--format", "json"]);
+    let (_, text, _) = interregnum(&["run", &file, "--seed", "0x1cd", "--format", "json"]);
     let results = json_of(&text);
     let run = &results["runs"][0];
     let violation = &run["violation"];
@@ -142,7 +142,7 @@ fn a_slot_that_is_applied_before_it_is_chosen_is_a_violation() {
 /// Here the planted bug counts as a real failure, because the scenario does not expect it.
 #[test]
 #[ignore = "needs several seconds (.ci/run)"]
-fn a_failed_run_is_stored_as_a_shrunk_scenario() {
+fn a_failed_run_is_stored_as_a_reduced_scenario() {
     let folder = Folder::new();
     let file = folder.join("storm.json");
     let scenario = format!(
@@ -164,7 +164,7 @@ fn a_failed_run_is_stored_as_a_shrunk_scenario() {
     ];
     let (exit, text, notes) = interregnum(&args);
     assert_eq!(exit, Exit::Failed, "{text}");
-    let stored = shrunk_scenario(&out).display().to_string();
+    let stored = reduced_scenario(&out).display().to_string();
     let is_note = |line: &str| line.starts_with(&stored) && line.contains(": reduced to ");
     assert!(notes.lines().any(is_note), "{notes}");
     let small: Value = serde_json::from_slice(&fs::read(&stored).unwrap()).unwrap();

@@ -89,7 +89,7 @@ fn a_file_in_a_folder_is_skipped_only_if_it_is_json_of_another_program() {
         ("{\n  version: 1, system: 'paxos' }", "2:3"),
         ("{ “version”: 1, “system”: “paxos” }", "1:3"),
         ("{ \"title\": \"cut", "1:"),
-        ("{\n  \"name\": 1,\n}", ""),
+        ("{\n  \"system\": 1,\n}", ""),
         ("[1, 2", "1:"),
         ("# a note", "1:1"),
         ("// a note\n{ \"title\": \"t\" }", "1:1"),
@@ -101,6 +101,7 @@ fn a_file_in_a_folder_is_skipped_only_if_it_is_json_of_another_program() {
         ("package.json", "\u{feff}{ \"version\": \"1.0.0\" }"),
         ("tsconfig.json", r#"{ "compilerOptions": { "module": "system", }, }"#),
         ("other.json", "{ /* a note */ \"list\": [1, 2,] } // the end"),
+        ("comma.json", "{ \"name\": 1, }"),
         ("LIST.JSON", "[1, 2]"),
     ] {
         let (exit, error) = check(name, text);

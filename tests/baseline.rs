@@ -22,7 +22,7 @@ fn run(folder: &Folder, options: &str) -> (Option<i32>, String) {
 fn a_doubled_session_is_a_change_and_other_seeds_are_none() {
     let folder = Folder::with("s.json", failover());
     run(&folder, "s.json --seeds 0..10 --out old");
-    let (exit, text) = run(&folder, "./s.json --seeds 10..20 --baseline old");
+    let (exit, text) = run(&folder, "./s.json --seeds 20..30 --baseline old");
     assert!(exit == Some(0) && text.contains("No change in 1 scenario"), "{text}");
 
     let mut doubled = failover();

@@ -19,18 +19,19 @@ fn check_kept(args: &[&str]) {
         text.push('\n');
         fs::write(folder.path().join(name), text).unwrap();
     }
-    for _ in 0..2 {
+    for round in 0..2 {
         let (exit, _, notes) = interregnum(&args);
         assert_eq!(exit, first_exit, "{args:?}: {notes}");
-        assert!(notes.contains("index.html: kept, because it was changed"), "{notes}");
-        let before_verdict = notes.split("the stored verdict").next().unwrap();
-        assert!(before_verdict.ends_with("index.new.html\n"), "{notes}");
+        assert_eq!(
+            notes.contains("index.html: the earlier file is kept as"),
+            round == 0,
+            "{notes}"
+        );
         let files = read_files(folder.path());
         for (name, text) in &changed {
-            assert!(files.get(name) == Some(text), "{args:?} has not kept {name}");
+            assert!(files.values().any(|kept| kept == text), "{args:?} has not kept {name}");
         }
-        assert!(files.contains_key("index.new.html"), "{args:?}");
-        assert!(!files.keys().any(|name| name.contains(".new.new")), "{:?}", files.keys());
+        assert_ne!(files["index.html"], changed["index.html"], "{args:?}");
     }
 }
 
@@ -55,19 +56,4 @@ fn fuzz_and_report_keep_changed_files() {
         interregnum(&[args, &["--out", source]].concat());
         check_kept(&["report", source]);
     }
-}
-
-#[test]
-fn a_deleted_file_gets_its_usual_name_back() {
-    let folder = tempfile::tempdir().unwrap();
-    let run = ["run", &toy_scenario("deposed"), "--out", folder.path().to_str().unwrap()];
-    interregnum(&run);
-    let first = read_files(folder.path());
-    let summary = folder.path().join("summary.md");
-    fs::write(&summary, "mine").unwrap();
-    interregnum(&run);
-    assert_eq!(read_files(folder.path())["summary.new.md"], first["summary.md"]);
-    fs::remove_file(summary).unwrap();
-    interregnum(&run);
-    assert_eq!(read_files(folder.path()), first);
 }

@@ -69,8 +69,15 @@ fn the_report_folder_contains_the_printed_document_and_a_page() {
     let mut names: Vec<_> =
         fs::read_dir(&out).unwrap().map(|entry| entry.unwrap().file_name()).collect();
     names.sort();
-    let expected =
-        [".interregnum-files", "index.html", "junit.xml", "results.json", "summary.md", "traces"];
+    let expected = [
+        ".interregnum-files",
+        "index.html",
+        "junit.xml",
+        "results.failed.json",
+        "results.json",
+        "summary.md",
+        "traces",
+    ];
     assert_eq!(names, expected, "no temporary files are left");
     assert_eq!(run("junit").1, folder.read("new/report/junit.xml"));
 }
@@ -246,7 +253,7 @@ fn arguments_that_are_not_unicode_are_reported() {
 }
 
 #[test]
-fn a_failure_that_cannot_be_shrunk_is_still_reported() {
+fn a_failure_that_cannot_be_reduced_is_still_reported() {
     let folder = Folder::new();
     let out = folder.arg("new/report");
     let (exit, _, note) = run_toy(&["run", &toy_scenario("found"), "--out", &out]);

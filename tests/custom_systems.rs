@@ -36,8 +36,8 @@ fn an_audit_refuses_unusable_scenarios_of_planted_bugs() {
         ),
         ("{", "  × this is not JSON: EOF while parsing an object\n   ╭─[toy/two-leaders:1:1]\n"),
     ] {
-        let mutant = PlantedBug { scenario: Some(scenario), ..toy_system::Toy.mutants()[0] };
-        let toy = ChangedToy { bugs: vec![mutant].leak(), wrap: |_, prepared| prepared };
+        let planted_bug = PlantedBug { scenario: Some(scenario), ..toy_system::Toy.mutants()[0] };
+        let toy = ChangedToy { bugs: vec![planted_bug].leak(), wrap: |_, prepared| prepared };
         let (exit, text, stderr) = run(Registry::new().with(Box::new(toy)), &["audit"]);
         assert_eq!((exit, text.as_str()), (Exit::Usage, ""), "{stderr}");
         assert!(stderr.starts_with(error), "{stderr}");

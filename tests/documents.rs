@@ -296,7 +296,6 @@ fn files_named_in_the_documents_exist() {
         "assertions/",
         "core/",
         "sim/",
-        "systems/",
         "reports/",
         "src/",
         "tests/",
@@ -305,9 +304,6 @@ fn files_named_in_the_documents_exist() {
         "testkit/",
         "examples/",
         "host/",
-        "linux/",
-        "tokio/",
-        "wasi/",
         "docs/",
         ".ci/",
     ];
@@ -338,8 +334,16 @@ fn code_in_the_guides_is_code_of_the_examples_and_the_template() {
     let source = ["protocol", "server", "system"]
         .map(|name| read(&format!("examples/template/src/{name}.rs")))
         .concat();
-    let examples =
-        ["election", "lease", "numbers", "payments", "raft/mod", "store_lease", "two_phase_commit"];
+    let examples = [
+        "election",
+        "lease",
+        "numbers",
+        "payments",
+        "raft/mod",
+        "raft/scripts",
+        "store_lease",
+        "two_phase_commit",
+    ];
     let source = source + &examples.map(|name| read(&format!("examples/{name}.rs"))).concat();
     let programs = [
         "examples/engine.rs",
@@ -352,6 +356,7 @@ fn code_in_the_guides_is_code_of_the_examples_and_the_template() {
     let guide = [
         "README.md",
         "docs/your-own-protocol.md",
+        "docs/scripts.md",
         "docs/systems.md",
         "docs/tokio.md",
         "docs/stores.md",

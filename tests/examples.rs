@@ -167,17 +167,21 @@ fn the_example_for_kubernetes_finds_a_bug() {
     let folder = example_folder();
     let manifest = include_str!("../docs/examples/fuzz-kubernetes.yml");
     assert!(manifest.contains(COMPLETE) && manifest.contains("backoffLimitPerIndex: "));
-    let run = |container: &str, index: &str| {
-        let variables = [("JOB_COMPLETION_INDEX", index), ("JOB", "fuzz-29384720")];
+    let run = |container: &str, index: &str, job: &str| {
+        let variables = [("JOB_COMPLETION_INDEX", index), ("JOB", job)];
         let script =
             script_of(manifest, container).replace("--for \"$FOR\"", "--seeds 100 --reduction 5%");
         let (exit, out, error) = bash(folder.path(), &["-c", &script], &variables);
-        assert_eq!(exit, Some(1), "{error}");
-        out
+        (exit, out + &error)
     };
-    run("fuzz", "0");
-    run("fuzz", "19");
-    let report = run("report", "");
+    for index in ["0", "19"] {
+        let (exit, text) = run("fuzz", index, "fuzz-29384720");
+        assert_eq!(exit, Some(1), "{text}");
+    }
+    let (exit, text) = run("report", "", "fuzz-report-29386760");
+    assert_eq!(exit, Some(2), "no shard has started in the next night: {text}");
+    let (exit, report) = run("report", "", "fuzz-report-29385320");
+    assert_eq!(exit, Some(1), "{report}");
     assert!(report.contains("interregnum replay scenarios/planted.json --seed"), "{report}");
     assert!(report.contains("missing shards: 1/20, 2/20") && !report.contains("19/20"), "{report}");
     assert!(folder.join("report/index.html").exists());
@@ -198,7 +202,7 @@ const GENERATED_WORKFLOWS: [&str; 7] = [
 #[test]
 fn each_nightly_workflow_keeps_its_findings() {
     for workflow in GENERATED_WORKFLOWS.iter().filter(|text| text.contains("schedule:")) {
-        let (before, after) = workflow.split_once(r#"--seed "$GITHUB_RUN_ID""#).unwrap();
+        let (before, after) = workflow.split_once(r#" "$GITHUB_RUN_ID""#).unwrap();
         assert!(before.contains("restore-keys: fuzz-"), "{workflow}");
         let (_, save) = after.split_once("uses: actions/cache/save@").expect(workflow);
         let condition = save.lines().nth(1).unwrap().trim();
@@ -214,6 +218,8 @@ fn artifacts_expire_and_have_the_files_of_nodes_only_in_archives() {
         assert!(upload.contains("retention-days: "), "{workflow}");
         if workflow.contains("--programs") {
             assert!(upload.contains("path: ${{ runner.temp }}/fuzz.tar.gz\n"), "{workflow}");
+        } else {
+            assert!(upload.contains("include-hidden-files: true\n"), "{workflow}");
         }
     }
 }

@@ -92,7 +92,7 @@ impl PreparedScenario for EndlessReduction {
         while !monitor.is_cancelled() {
             std::thread::sleep(Duration::from_millis(10));
         }
-        Err(Cancelled { at_ns: 0, events: 0 })
+        Err(Cancelled { at: interregnum_sim::cluster::clock::TrueTime::ZERO, events: 0 })
     }
 
     fn explicit(&self, seed: u64) -> Option<Scenario> {

@@ -41,9 +41,9 @@ fn two_nodes() -> Value {
     })
 }
 
-fn with_planted_bug(mutant: &str) -> Value {
+fn with_planted_bug(planted_bug: &str) -> Value {
     let mut scenario = two_nodes();
-    scenario["mutant"] = json!(mutant);
+    scenario["mutant"] = json!(planted_bug);
     scenario["expect"] = json!({ "observed": "violated", "invariant": "A5" });
     scenario["cluster"]["nodes"] = json!(3);
     scenario["explore"]["states"] = Value::Null;

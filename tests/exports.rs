@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns the trace of a run with crashes, power failures, pauses and partitions, which ends with a failure.
 fn replay(form: &str, more: &[&str]) -> String {
-    let args = ["replay", "paxos/accepted-not-durable", "--seed", "1", "--format", form];
+    let args = ["replay", "paxos/accepted-not-durable", "--seed", "38", "--format", form];
     let (exit, text, _) = interregnum(&[&args, more].concat());
     assert!(matches!(exit, Exit::Passed | Exit::Failed), "{exit:?}");
     text
@@ -95,6 +95,8 @@ fn chrome_traces_follow_the_format() {
         assert!(event.ts.is_some_and(|ts| ts >= 0.0) && !event.cat.is_empty());
         assert!(named.contains(&(event.pid, event.tid)), "{}", event.name);
     }
+    let threads: BTreeSet<_> = named.iter().map(|(_, tid)| *tid).collect();
+    assert!(threads.len() == named.len() && !threads.contains(&0), "Perfetto would merge tracks");
     assert!(events_of('M').all(|event| event.args.len() == 1));
     let slices: Vec<_> = events_of('X').filter(|event| event.cat != "state").collect();
     assert_eq!(slices.len(), lines.len());
@@ -121,17 +123,17 @@ fn chrome_traces_follow_the_format() {
 
 /// Returns the lines at both ends of each arrow, as Perfetto draws them.
 ///
-/// Perfetto handles events in the order of time, and those of the same time in the order of the file. It binds the
+/// Perfetto handles events in the order of time, and all slices of one time before the flows. It binds the
 /// start and the end of an arrow to the slice that began last on the same thread and has not ended. An end belongs to
 /// the start with the same id, name and category.
 fn arrows_in_perfetto(trace: &Trace) -> Vec<(u64, u64)> {
     let mut events: Vec<_> = trace.trace_events.iter().filter(|e| "Xsf".contains(e.ph)).collect();
-    events.sort_by_key(|event| event.ts.map(f64::to_bits));
+    events.sort_by_key(|event| (event.ts.map(f64::to_bits), event.ph != 'X'));
     let mut slices = BTreeMap::new();
     let mut starts = BTreeMap::new();
     let mut arrows = Vec::new();
     for event in events {
-        let thread = (event.pid, event.tid);
+        let thread = event.tid;
         let flow = (event.id, &event.name, &event.cat);
         let open_slice = || {
             let (end, line): (f64, u64) = slices[&thread];
@@ -252,7 +254,7 @@ fn chrome_spans_follow_the_filter_options() {
         events.iter().filter(|event| event.cat == "state").map(|event| event.pid).collect()
     };
     assert!(of_states(&spans(&[])).len() > 1);
-    assert_eq!(of_states(&spans(&["--node", "1"])), BTreeSet::from([2]));
+    assert_eq!(of_states(&spans(&["--node", "2"])), BTreeSet::from([3]));
 
     let early = spans(&["--until", "3s"]);
     assert!(!of_states(&early).is_empty());

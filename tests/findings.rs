@@ -25,6 +25,7 @@ impl PreparedScenario for DistinctFailures {
         let word: String = digits.bytes().map(|digit| char::from(digit - b'0' + b'a')).collect();
         if let Some(violation) = &mut outcome.violation {
             violation.what = format!("failure {word}");
+            violation.identity = violation.what.clone();
         }
         outcome
     }
@@ -84,7 +85,7 @@ fn only_finding(folder: &Folder) -> String {
 
 #[test]
 #[ignore = "needs several seconds (.ci/run)"]
-fn a_finding_is_retried_on_its_changed_source_file() {
+fn a_finding_is_retried_with_the_corrected_limit_of_its_source_file() {
     let folder = Folder::new();
     let night =
         |options: &str| folder.run(&format!("fuzz {options} --seeds 1 --reduction 5% --out out"));
@@ -96,15 +97,14 @@ fn a_finding_is_retried_on_its_changed_source_file() {
 
     with_limit(&folder, 200);
     let (exit, text, _) = night("limit.json --seed 3");
-    assert!(exit == Some(1) && text.contains("(known)") && !text.contains("Closed"), "{text}");
-    let stored = folder.read_json(&format!("out/findings/{id}/scenario.json"));
-    assert_eq!(stored["expect"]["at_most"]["max_ms_without_leader"], 200);
+    assert!(exit == Some(1) && text.contains("(known)") && !text.contains("Fixed"), "{text}");
+    assert!(in_one_row(&text).contains("expected at most 200"), "{text}");
 
     with_limit(&folder, 20_000);
     for options in ["./limit.json --seed 4", "./limit.json --seed 4 --resume"] {
         let (exit, text, error) = night(options);
         assert_eq!(exit, Some(0), "{text}{error}");
-        assert!(in_one_row(&text).contains(&format!("Closed: out/findings/{id}/")), "{text}");
+        assert!(in_one_row(&text).contains(&format!("Fixed: out/findings/{id} ")), "{text}");
     }
 }
 
@@ -139,11 +139,10 @@ fn a_finding_stays_open_while_another_file_shows_it() {
     assert_eq!(night(1).0, Some(1));
     let id = only_finding(&folder);
     with_limit(&folder, 20_000);
-    let (_, text, _) = night(2);
-    // The earlier run of `other.json` is retried before any new seed.
-    let document = folder.read_json("out/fuzz.json");
-    let replay = document["findings"][0]["replay"].as_str().unwrap();
-    assert!(replay.contains(&format!("{id}/scenario.json")) && !text.contains("Closed"), "{text}");
+    // Without a new run of `other.json`, only its stored run can keep the finding open.
+    let (exit, text, _) = folder.run("fuzz limit.json --seeds 1 --reduction 0% --out out");
+    assert!(exit == Some(1) && !text.contains("Fixed"), "{text}");
+    assert_eq!(only_finding(&folder), id);
 }
 
 #[test]
@@ -153,47 +152,11 @@ fn a_resumed_campaign_keeps_the_first_failing_run_of_a_file() {
     with_limit(&folder, 100);
     let campaign = "fuzz limit.json --seed 1 --resume --reduction 0% --out out";
     folder.run(&format!("{campaign} --seeds 1"));
-    let path = format!("out/findings/{}/failing-files", only_finding(&folder));
+    let path = format!("out/findings/{}/scenario.json", only_finding(&folder));
     let first = folder.read_json(&path);
     folder.run(&format!("{campaign} --seeds 2"));
     assert_eq!(folder.read_json("out/fuzz.json")["findings"][0]["runs"], 2);
     assert_eq!(folder.read_json(&path), first);
-}
-
-#[test]
-#[ignore = "needs several seconds (.ci/run)"]
-fn a_resumed_campaign_counts_the_retries_of_a_scenario_that_it_has_removed() {
-    let folder = Folder::new();
-    with_limit(&folder, 100);
-    folder.write("other.json", folder.read_json("limit.json"));
-    folder.run("fuzz limit.json --seeds 1 --seed 1 --reduction 0% --out out");
-    // The retries pass, so `other.json` becomes the source of the finding, and its smallest scenario is outdated.
-    with_limit(&folder, 20_000);
-    let smallest = format!("out/findings/{}/smallest.json", only_finding(&folder));
-    folder.write(&smallest, folder.read_json("limit.json"));
-    for command in ["first", "resumed"] {
-        let (_, _, error) =
-            folder.run("fuzz other.json --seeds 1 --resume --reduction 0% --out out");
-        assert_eq!(folder.read_json("out/fuzz.json")["seeds"], 21, "{command}: {error}");
-    }
-}
-
-#[test]
-#[ignore = "needs several seconds (.ci/run)"]
-fn a_resumed_campaign_retries_a_finding_that_has_lost_its_smallest_scenario() {
-    let folder = Folder::new();
-    with_limit(&folder, 100);
-    folder.run("fuzz limit.json --seeds 1 --seed 1 --reduction 0% --out out");
-    with_limit(&folder, 20_000);
-    let smallest = format!("out/findings/{}/smallest.json", only_finding(&folder));
-    folder.write(&smallest, folder.read_json("limit.json"));
-    folder.write("other.json", folder.read_json("limit.json"));
-    let campaign = "fuzz other.json --seeds 1 --resume --reduction 0% --out out";
-    folder.run(campaign);
-    // A kill leaves this state if it comes after the campaign has removed the file, and before the journal names the finding.
-    fs::remove_file(folder.join(&smallest)).unwrap();
-    let (_, _, error) = folder.run(campaign);
-    assert_eq!(folder.read_json("out/fuzz.json")["seeds"], 21, "{error}");
 }
 
 #[test]

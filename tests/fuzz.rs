@@ -1,7 +1,9 @@
 //! Tests of campaigns: they continue after a crash, store findings at once, and never change other files.
 #![cfg(unix)]
 
-use crate::fixtures::{ENDLESS, FAILS_EARLY, Folder, SHORT, failing, json_of, read_files};
+use crate::fixtures::{
+    ENDLESS, FAILS_EARLY, Folder, SHORT, failing, in_one_row, json_of, read_files,
+};
 use crate::process::{self, Ended, Running, Signal, wait_for};
 use interregnum_core::Fingerprint;
 use interregnum_sim::campaign::fuzz::{FuzzCampaign, ScenarioProgress, Shard};
@@ -117,7 +119,7 @@ fn a_campaign_survives_being_killed() {
                 "{finding_folder}/{file}"
             );
         }
-        // The shrunk scenario fails, too, and so does the printed command line.
+        // The reduced scenario fails, too, and so does the printed command line.
         let replay = finding["replay"].as_str().unwrap().trim_start_matches("interregnum ");
         for args in
             [format!("run killed/{finding_folder}/smallest.json"), format!("{replay} --quiet")]
@@ -451,7 +453,7 @@ fn a_green_campaign_hides_no_finding_of_another_folder() {
     assert_eq!(fuzz("passing.json --out passed").0, Some(0));
 
     assert_eq!(folder.run("report passed failed --out both").0, Some(3));
-    assert!(folder.read("both/summary.md").contains("failed has failed, and is left out"));
+    assert!(folder.read("both/summary.md").contains("its campaign has failed, and is left out"));
     let (exit, _, error) = folder.run("report passed --out failed");
     assert!(exit == Some(2) && error.contains("has stored its findings"), "{error}");
     for _ in 0..2 {
@@ -461,8 +463,11 @@ fn a_green_campaign_hides_no_finding_of_another_folder() {
     for finding in fs::read_dir(folder.path().join("failed/findings")).unwrap() {
         fs::remove_file(finding.unwrap().path().join("scenario.json")).unwrap();
     }
-    let (exit, _, error) = fuzz("passing.json --out failed");
-    assert!(exit == Some(2) && error.contains("this finding cannot be retried"), "{error}");
+    let (exit, text, _) = fuzz("passing.json --out failed");
+    assert!(
+        exit == Some(3) && in_one_row(&text).contains("its scenario.json is missing"),
+        "{text}"
+    );
 }
 
 /// A machine that never started has left the shard of the night before in its folder.
@@ -539,8 +544,11 @@ fn earlier_findings_are_tried_first() {
     folder.write("fixed.json", folder.read("found/lease.json"));
     let night = |seed| night_with("fixed.json", seed);
     let findings = fs::read_dir(folder.join("nights/findings")).unwrap();
-    let mut files =
-        findings.map(|entry| entry.unwrap().path().join("smallest.json")).collect::<Vec<_>>();
+    let findings = Vec::from_iter(findings.map(|entry| entry.unwrap().path()));
+    let mut files = Vec::new();
+    for finding in &findings {
+        files.extend(["smallest.json", "scenario.json"].map(|name| finding.join(name)));
+    }
     files.push(folder.join("fixed.json"));
     for file in &files {
         let mut scenario: Value = serde_json::from_slice(&fs::read(file).unwrap()).unwrap();
@@ -549,13 +557,14 @@ fn earlier_findings_are_tried_first() {
     }
     let (exit, text, error) = night("20261219");
     assert_eq!(exit, Some(0), "{text}{error}");
-    assert_eq!(text.matches("Fixed: nights/findings/").count(), files.len() - 1, "{text}");
+    assert_eq!(text.matches("Fixed: nights/findings/").count(), findings.len(), "{text}");
 
-    // The output suggests to move this file. The campaign must continue without it.
     fs::remove_file(&files[0]).unwrap();
-    let (exit, _, error) = night("20261219 --resume");
-    assert_eq!(exit, Some(0), "{error}");
-    assert!(error.contains("smallest.json: this earlier finding can no longer be read"), "{error}");
+    let (exit, text, _) = night("20261219 --resume");
+    assert!(
+        exit == Some(3) && in_one_row(&text).contains("its smallest.json is missing"),
+        "{text}"
+    );
 }
 
 /// Each finding has a link, even in the second campaign, where it is already known.
@@ -657,8 +666,7 @@ fn a_report_leaves_old_shards_out() {
         folder.run(&format!("fuzz short.json --seeds 2 --shard {part}/2 --out {part}"));
     }
     make_old("0");
-    let (_, text, notes) = folder.run("report 0 1 --out all");
-    assert!(!text.contains("missing") && notes.contains("0: these results are"), "{text}{notes}");
+    assert_eq!(folder.run("report 0 1 --out all").0, Some(0));
     let (exit, text, _) = folder.run("report 0 1 --max-age 12h --out all");
     assert!(exit == Some(3) && text.contains("missing shards: 0/2"), "{text}");
     make_old("1");

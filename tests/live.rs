@@ -1,7 +1,8 @@
 //! Tests with real processes: their recordings are checked like simulated runs, and changed recordings are detected.
 #![cfg(target_os = "linux")]
 
-use crate::fixtures::{Folder, json_of};
+use crate::fixtures::{Folder, in_one_row, json_of};
+use crate::process;
 use std::fs;
 use std::time::Duration;
 
@@ -94,13 +95,12 @@ fn killed_nodes_restart_and_no_acknowledged_write_is_lost() {
     let (exit, text, _) = judge();
     assert_eq!(exit, Some(1), "{text}");
     assert!(text.contains("repeatable"), "{text}");
-    // The processes of an earlier version may really have behaved like that.
-    let path = folder.join("cluster/cluster.json");
-    let settings = fs::read_to_string(&path).unwrap();
-    fs::write(&path, settings.replace(r#""protocol_revision": 4,"#, "")).unwrap();
-    let (exit, text, _) = judge();
-    assert_eq!(exit, Some(3), "{text}");
-    assert!(text.contains("an earlier version made this recording"), "{text}");
+    // This version does not know the behaviour of a later one.
+    let mut settings = json_of(&folder.read("cluster/cluster.json"));
+    settings["protocol_revision"] = 999.into();
+    folder.write("cluster/cluster.json", settings);
+    let (exit, _, error) = judge();
+    assert!(exit == Some(2) && error.contains("a later version has made"), "{error}");
 }
 
 /// Returns a scenario of three nodes with these faults. Each has a time, a length and its other fields.
@@ -355,4 +355,38 @@ fn scenarios_for_the_simulator_only_are_refused() {
         assert!(error.contains(expected), "{error}");
         assert!(!folder.join("cluster").exists());
     }
+}
+
+#[test]
+#[ignore = "needs several seconds (.ci/run)"]
+fn each_kind_of_nodes_runs_its_own_machine() {
+    let folder = Folder::new();
+    let run = |arguments: &str| {
+        let program = process::toy_path().with_file_name("kinds");
+        let mut command = process::piped(program);
+        let output =
+            command.current_dir(folder.path()).args(arguments.split(' ')).output().unwrap();
+        let [out, error] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
+        (output.status.code(), out, error)
+    };
+    for system in ["commit", "partly"] {
+        let scenario = format!(
+            r#"{{ "version": 1, "system": "{system}", "duration": "4s", "faults": [
+                {{ "at": "1s", "for": "300ms", "crash": {{ "target": "coordinator" }} }},
+                {{ "at": "2s", "for": "300ms", "crash": {{ "target": {{ "node": 2 }} }} }}
+            ] }}"#
+        );
+        folder.write(&format!("{system}.json"), scenario);
+    }
+    let (exit, text, error) = run("live commit.json --out cluster --format json");
+    assert_eq!(exit, Some(0), "{text}{error}");
+    let results = json_of(&text);
+    assert!(event_count(&results, "crashed") >= 2 && event_count(&results, "served") > 0, "{text}");
+    let (_, again, _) = run("judge cluster --format json");
+    assert_eq!(json_of(&again)["runs"][0]["fingerprint"], results["runs"][0]["fingerprint"]);
+    let (exit, _, error) = run("live partly.json --out other");
+    assert!(
+        exit == Some(2) && in_one_row(&error).contains("the kind of n1 is not hosted"),
+        "{error}"
+    );
 }

@@ -3,6 +3,7 @@
 mod audit;
 mod bad_input;
 mod baseline;
+mod campaign_sequences;
 mod changed_files;
 mod command;
 mod custom_systems;
@@ -19,6 +20,7 @@ mod fixtures;
 mod fuzz;
 mod installed;
 mod interrupted;
+mod kept_failures;
 mod live;
 mod measures;
 mod memory;
@@ -31,6 +33,7 @@ mod report;
 mod schema;
 mod self_test;
 mod service_table;
+mod stored_data;
 mod stories;
 mod support;
 #[path = "toy/toy_system.rs"]

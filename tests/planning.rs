@@ -136,12 +136,14 @@ fn a_long_job_is_told_which_setting_spends_its_events() {
     let mut job = json_of(JOB);
     job["cluster"]["nodes"] = json!(128);
     job["settings"]["ranks"] = json!(120);
-    job["duration"] = json!("1d");
+    job["duration"] = json!("1000d");
+    job["faults"] = json!([]);
     let (exit, text) = command("run", &job, &[]);
     assert!(exit == Exit::Usage && text.contains("add `\"max_events\": "), "{text}");
 
     let mut job = json_of(JOB);
     job["settings"]["beat"] = Value::Null;
+    job["duration"] = json!("200d");
     let (exit, text) = command("run", &job, &[]);
     assert!(exit == Exit::Usage && text.contains("lengthen `settings.beat`"), "{text}");
     job["max_events"] = json!(5_000);
@@ -153,9 +155,9 @@ fn a_long_job_is_told_which_setting_spends_its_events() {
 #[ignore = "needs several seconds (.ci/run)"]
 fn each_system_refuses_a_run_that_its_events_cannot_last_for() {
     for system in interregnum::builtin().iter() {
-        let mut scenario = json!({ "version": 1, "system": system.id(), "duration": "100d" });
+        let mut scenario = json!({ "version": 1, "system": system.id(), "duration": "3000d" });
         let (exit, text) = command("run", &scenario, &[]);
-        assert!(exit == Exit::Usage && text.contains("million events, but a run has 20"), "{text}");
+        assert!(exit == Exit::Usage && text.contains("a run may have 2000"), "{text}");
         scenario["duration"] = json!("7m");
         let (exit, text) = command("run", &scenario, &[]);
         assert!(exit != Exit::Usage, "{text}");

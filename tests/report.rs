@@ -203,7 +203,7 @@ fn a_report_file_that_cannot_be_written_changes_the_exit_code() {
     for (args, taken, expected_text) in [
         (lease.to_vec(), "regressions", "1 caught"),
         ([&lease[..], &["--explore"]].concat(), "histories", "L2 found"),
-        (vec!["compare", &one, &other, "--seeds", "0..2"], "index.html/x", "deposed"),
+        (vec!["compare", &one, &other, "--seeds", "0..2"], "failed", "deposed"),
     ] {
         let args = [&args[..], &["--out", out.to_str().unwrap()]].concat();
         assert!([Exit::Passed, Exit::Failed].contains(&interregnum(&args).0), "{args:?}");

@@ -105,7 +105,6 @@ fn a_bug_is_credited_only_if_the_reduced_run_passes_without_it() {
     assert!(text.contains("✘ not the cause"), "{text}");
     assert!(in_one_row(&error).contains("also fails without this planted bug"), "{error}");
     let (exit, text) = fuzz(&faulty, &folder, &["--seeds", "2"]);
-    assert!(exit == Exit::Inconclusive && text.contains("needs no planted bug"), "{text}");
-    // The campaign's own runs miss the true bug, but the next campaign retries it.
-    assert_eq!(fuzz(&faulty, &folder, &["--seeds", "2"]).0, Exit::Failed);
+    // The campaign's own runs miss the true bug, but it retries the scenario of the self-test.
+    assert!(exit == Exit::Failed && text.contains("1 finding"), "{text}");
 }

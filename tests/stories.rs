@@ -31,9 +31,9 @@ fn assert_in_order(text: &str, parts: &[&str]) {
 #[test]
 fn a_pass_tells_its_story_on_one_screen() {
     let text = output(&["run", FAILOVER]);
-    let moments = ["n0 loses power", "the session of n0 expires", "leads role 0 in e2, after 2.9"];
+    let moments = ["n0 loses power", "the session of n0 expires", "leads role 0 in e2, after 3.0"];
     assert_in_order(&text, &moments);
-    assert_in_order(&text, &["━ n0 ━", "━ n1 ━", "n0 restarts", "✔ passed", "(10 not exercised)"]);
+    assert_in_order(&text, &["━ n0 ━", "━ n1 ━", "n0 restarts", "✔ passed", "(12 not exercised)"]);
     assert!(row_count(&text) <= 26, "{text}");
     assert_eq!(output(&["replay", FAILOVER, "--steps"]), text);
 }
@@ -43,7 +43,7 @@ fn a_pass_tells_its_story_on_one_screen() {
 fn a_failure_folds_lower_layers_and_marks_the_planted_bug() {
     let text = output(&["replay", SHOWCASE, "--steps"]);
     let mark = format!("a new session of n0 replaces its open one  {BUG_MARK}");
-    assert_in_order(&text, &["n0/service crashes", &mark, "may lead for another 2.98s"]);
+    assert_in_order(&text, &["n0/service crashes", &mark, "may lead for another 2.978s"]);
     assert_eq!(text.matches(BUG_MARK).count(), 1, "{text}");
     assert!(row_count(&text) <= 24 && !text.contains("Accept") && !text.contains('@'), "{text}");
     assert!(output(&["replay", SHOWCASE, "--steps", "--verbose"]).contains("Accept"));
@@ -52,7 +52,7 @@ fn a_failure_folds_lower_layers_and_marks_the_planted_bug() {
 #[test]
 fn a_sound_twin_has_a_story_and_keeps_its_exit_code() {
     let (exit, text, _) =
-        interregnum(&["replay", "paxos/ignores-reported-value", "--sound", "--steps"]);
+        interregnum(&["replay", "paxos/grants-below-promise", "--sound", "--steps"]);
     assert_eq!(exit, Exit::Inconclusive, "{text}");
     assert!(text.contains(" leads") && !text.contains(BUG_MARK), "{text}");
 }
@@ -61,13 +61,15 @@ fn a_sound_twin_has_a_story_and_keeps_its_exit_code() {
 #[ignore = "needs several seconds (.ci/run)"]
 fn a_shortened_story_keeps_the_longest_time_without_a_leader() {
     let text = output(&["run", "scenarios/leadership/log-leader-crashes.json"]);
-    assert_in_order(&text, &["after 3.27s without a leader", "--verbose"]);
+    let (_, longest) = text.split_once("Longest time without a leader: ").unwrap();
+    let moment = format!("after {} without a leader", longest.split_once(" for role").unwrap().0);
+    assert_in_order(&text, &[&moment, "--verbose"]);
 }
 
 #[test]
 fn a_story_tells_when_two_nodes_have_a_role() {
     let text = output(&["run", "scenarios/paxos/deposed.json"]);
-    let words = "n3 leads, while n4, which is paused, keeps the role too for 1.4";
+    let words = "n0 leads, after 456ms without a leader, while n1, which is paused, keeps the role";
     assert!(text.contains(words), "{text}");
 }
 
@@ -204,10 +206,10 @@ fn repeated_pauses_are_folded_and_leave_room_for_the_cause_of_a_failover() {
             { "at": "27s", "power_loss": { "target": "holder" } },
         ],
     }));
-    let pauses = "is paused, for 1s (5 more like it from 10s to 35s)";
+    let pauses = "is paused, for 1s (6 more like it from 10s to 35s)";
     let totals =
-        "Before the calm phase: 7 faults with an effect, 1 new leader, 7 outages of 10.7s.";
-    assert_in_order(&text, &[pauses, "27.00s  n1 loses power", "leads role 0 in e2", totals]);
+        "Before the calm phase: 8 faults with an effect, 1 new leader, 8 outages of 11.7s.";
+    assert_in_order(&text, &[pauses, "27.00s  n0 loses power", "leads role 0 in e2", totals]);
     assert_eq!(text.matches("is paused").count(), 1, "{text}");
 }
 
@@ -238,11 +240,11 @@ fn a_node_that_halts_while_it_starts_is_down() {
 fn the_time_line_shows_the_sides_of_a_partition_and_no_more_outage_than_there_was() {
     let file = "scenarios/leadership/three-sites.json";
     let text = output(&["run", file]);
-    let signs = ["n0", "n1", "n2"].map(|node| row(&text, node).chars().nth(15).unwrap());
+    let signs = ["n2", "n3", "n4"].map(|node| row(&text, node).chars().nth(15).unwrap());
     assert_eq!(signs, ['┄', '×', '┄'], "{text}");
     assert_in_order(
         &output(&["run", file, "--verbose"]),
-        &["between n1 and all other nodes, for 10s", "`partition` from 5s ends"],
+        &["between n3 and all other nodes, for 10s", "`partition` from 5s ends"],
     );
 
     let results = json_of(&output(&["run", file, "--format", "json"]));
@@ -268,11 +270,9 @@ fn the_first_command_of_the_readme_fits_40_rows_and_names_no_ids() {
     let text = output(&["run", FAILOVER, ROLLBACK]);
     // The path of the report takes one more row.
     assert!(row_count(&text) < 40 && !text.contains("V7"), "{text}");
-    let text = output(&["run", "scenarios/recovery/given-up-computation.json"]);
-    assert!(
-        text.contains("Not exercised: `lagging nodes catch up") && !text.contains("V7"),
-        "{text}"
-    );
+    let text = output(&["run", "scenarios/recovery/checkpoints.json"]);
+    assert_in_order(&text, &["Not exercised: `", "`lagging nodes catch up"]);
+    assert!(!text.contains("V7"), "{text}");
 }
 
 #[test]
@@ -290,7 +290,7 @@ fn a_story_leaves_out_routine_and_does_not_put_a_rank_on_its_former_node() {
 #[ignore = "needs several seconds (.ci/run)"]
 fn evidence_marks_the_process_that_it_names() {
     let text = output(&["replay", "leadership/takes-over-longer-session", "--steps"]);
-    assert!(text.contains("✘  0.133s  n0/client-2 gets Elected(role 0"), "{text}");
+    assert!(text.contains("✘  0.145s  n0/client-2 gets Elected(role 0"), "{text}");
 }
 
 #[test]

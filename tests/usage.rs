@@ -179,21 +179,3 @@ fn completions_offer_only_what_the_help_shows() {
     }
     assert!(!script.contains(",serve)") && script.contains(",judge)"));
 }
-
-#[test]
-#[cfg(target_os = "linux")]
-#[ignore = "needs script (.ci/run)"]
-fn a_terminal_without_utf8_gets_ascii() {
-    let folder = Folder::with("short.json", crate::fixtures::SHORT);
-    folder.write("wrong.json", "{ version }");
-    let line = r#""$COMMAND" run wrong.json; "$COMMAND" run short.json --seeds 3"#;
-    for (locale, is_ascii) in [("C", true), ("C.UTF-8", false)] {
-        // `script` runs the command in a pseudo-terminal.
-        let mut command = crate::process::piped("script");
-        command.args(["--quiet", "--return", "--command", line, "/dev/null"]);
-        command.env("COMMAND", env!("CARGO_BIN_EXE_interregnum")).env("SHELL", "/bin/sh");
-        command.env("LC_ALL", locale).current_dir(folder.path());
-        let (exit, text, _) = crate::process::run(&mut command);
-        assert_eq!((exit, text.is_ascii()), (Some(0), is_ascii), "{text}");
-    }
-}

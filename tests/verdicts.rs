@@ -151,13 +151,17 @@ fn pauses_of_clients_give_the_nodes_no_more_time() {
         "faults": [{ "at": "1s", "for": "1s", "crash": { "target": "all" } }],
         "duration": "3s",
     });
+    // With a limited capacity, the accusations of this job are not judged, so it only stalls.
+    let mut without_notices =
+        json_of(include_str!("../scenarios/audit/recovery/host-drops-notices.json"));
+    without_notices["cluster"]["per_message"] = json!("1us");
     for (mut fields, property) in [
         (without_candidates, "V11"),
         (
             json_of(include_str!("../scenarios/audit/paxos-lease/host-fires-timers-early.json")),
             "V10",
         ),
-        (json_of(include_str!("../scenarios/audit/recovery/host-drops-notices.json")), "FL1"),
+        (without_notices, "FL1"),
     ] {
         let [short, long] = ["1s", "1000s"].map(|pause| {
             fields["workload"] = json!({ "pause": pause });

@@ -104,8 +104,8 @@ jobs:
           path: |
             target/cache
             target/failing-seeds
-          key: ${{ inputs.script }}-${{ matrix.lane }}-${{ hashFiles('.ci/before-release', '.ci/public-items', '.ci/released', '.ci/steps') }}-${{ github.run_id }}-${{ github.run_attempt }}
-          restore-keys: ${{ inputs.script }}-${{ matrix.lane }}-${{ hashFiles('.ci/before-release', '.ci/public-items', '.ci/released', '.ci/steps') }}-
+          key: ${{ inputs.script }}-${{ matrix.lane }}-${{ hashFiles('.ci/before-release', '.ci/released', '.ci/steps') }}-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: ${{ inputs.script }}-${{ matrix.lane }}-${{ hashFiles('.ci/before-release', '.ci/released', '.ci/steps') }}-
         id: cache
       - run: |
           "$SCRIPT" "$LANE"

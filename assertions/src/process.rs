@@ -1,5 +1,5 @@
 //! The calls of a real process that runs as a node. They reach the simulator as lines in the format of Antithesis, which
-//! `linux/src/node/life/assertions.rs` reads.
+//! `testkit/linux/src/node/life/assertions.rs` reads.
 
 use std::collections::BTreeSet;
 use std::fs::File;

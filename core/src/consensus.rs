@@ -306,8 +306,6 @@ pub trait Consensus<A: App>: Machine {
     fn app(&self) -> &A;
 }
 
-pub use crate::compat::consensus::*;
-
 #[cfg(test)]
 mod tests {
     use super::*;

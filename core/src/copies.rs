@@ -128,8 +128,6 @@ impl<R: Clone> MirroredRecord<R> {
     }
 }
 
-pub use crate::compat::copies::*;
-
 #[cfg(test)]
 mod tests {
     use super::*;

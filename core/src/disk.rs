@@ -267,8 +267,6 @@ pub enum FileOperation {
     Change,
 }
 
-pub use crate::compat::disk::*;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -9,13 +9,15 @@
 //! messages of other versions are ignored.
 
 use crate::{
-    Context, DiskImage, DiskPlace, Effect, Host, Input, Machine, RecordRange, SlotContent,
+    Contains, Context, DiskImage, DiskPlace, Effect, Host, Input, Machine, RecordRange, SlotContent,
 };
 use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::any::Any;
+use core::convert::Infallible;
 use core::fmt::{self, Debug};
+use core::marker::PhantomData;
 use core::num::NonZeroU32;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -39,7 +41,7 @@ impl<A> EncodableApp for A where
     message = "`{Self}` cannot run on real computers",
     label = "this needs a machine whose values have an encoding",
     note = "derive `Serialize` and `Deserialize` for its `Message`, `Timer`, `Record`, `Ticket`, `Call`, `Reply` and `Notice`",
-    note = "a `Mixed` machine has no encoding; to host several kinds of nodes, write one machine that is an enum of them"
+    note = "for a test with several kinds of nodes, call `hosted_kind::<K>()` for the machine of each kind"
 )]
 pub trait EncodableMachine:
     Machine<
@@ -69,12 +71,15 @@ impl<M> EncodableMachine for M where
 {
 }
 
+/// The reason why a value cannot be encoded.
+pub type EncodingError = postcard::SerializerError<Infallible, Infallible>;
+
 /// Encodes a value.
 ///
 /// # Errors
 /// Returns an error if the value contains a sequence of unknown length, or if its `Serialize` implementation fails.
-pub fn encode<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, postcard::Error> {
-    postcard::to_allocvec(value)
+pub fn encode<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, EncodingError> {
+    postcard::to_vec(value)
 }
 
 /// Appends the encoded value to `bytes`. Appends nothing if the value cannot be encoded.
@@ -87,8 +92,7 @@ pub fn encode_to<T: Serialize + ?Sized>(value: &T, bytes: &mut Vec<u8>) {
 /// Decodes a value that occupies all of `bytes`. Returns `None` if it cannot be decoded or if bytes are left over.
 #[must_use]
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
-    let (value, rest) = decode_from(bytes)?;
-    rest.is_empty().then_some(value)
+    postcard::from_bytes_exact(bytes).ok()
 }
 
 /// Decodes a value at the start of `bytes`, and returns it with the remaining bytes.
@@ -137,12 +141,25 @@ impl EncodedMachineConfig {
     /// Wraps the machine `M` with this configuration.
     #[must_use]
     pub fn of<M: EncodableMachine>(config: impl Into<Arc<M::Config>>) -> Self {
+        Self::of_kind::<M, M::Message>(config)
+    }
+
+    /// Like [`Self::of`], for a cluster whose messages have the type `W` and contain those of `M`. The machine gets no others.
+    #[must_use]
+    pub fn of_kind<M: EncodableMachine, W: Encodable + Contains<M::Message> + 'static>(
+        config: impl Into<Arc<M::Config>>,
+    ) -> Self {
         let config = config.into();
         Self(Box::new(move |image, cx| {
             let me = cx.me();
-            let host = &mut EncodingHost { host: cx.host() };
+            let host = &mut EncodingHost::<W> { host: cx.host(), messages: PhantomData };
             let machine = M::boot(&config, &decode_image(image), &mut Context::new(me, host));
-            EncodedMachine(Box::new(ConfiguredMachine { config: Arc::clone(&config), machine }))
+            let config = Arc::clone(&config);
+            EncodedMachine(Box::new(ConfiguredMachine::<M, W> {
+                config,
+                machine,
+                messages: PhantomData,
+            }))
         }))
     }
 }
@@ -171,19 +188,28 @@ impl Machine for EncodedMachine {
     }
 }
 
-#[derive(Debug)]
-struct ConfiguredMachine<M: Machine> {
+/// `W` is the type of the cluster's messages.
+struct ConfiguredMachine<M: Machine, W> {
     config: Arc<M::Config>,
     machine: M,
+    messages: PhantomData<W>,
 }
 
-impl<M: EncodableMachine> ErasedMachine for ConfiguredMachine<M> {
+impl<M: Machine, W> Debug for ConfiguredMachine<M, W> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.machine.fmt(f)
+    }
+}
+
+impl<M: EncodableMachine, W: Encodable + Contains<M::Message>> ErasedMachine
+    for ConfiguredMachine<M, W>
+{
     fn step(&mut self, input: Input<EncodedMachine>, cx: &mut Context<'_, EncodedMachine>) {
-        let Some(input) = decode_input(input) else {
+        let Some(input) = decode_input::<M, W>(input) else {
             return cx.probe("encoded/undecodable-input");
         };
         let me = cx.me();
-        let host = &mut EncodingHost { host: cx.host() };
+        let host = &mut EncodingHost::<W> { host: cx.host(), messages: PhantomData };
         self.machine.step(&self.config, input, &mut Context::new(me, host));
     }
 
@@ -192,9 +218,13 @@ impl<M: EncodableMachine> ErasedMachine for ConfiguredMachine<M> {
     }
 }
 
-fn decode_input<M: EncodableMachine>(input: Input<EncodedMachine>) -> Option<Input<M>> {
+fn decode_input<M: EncodableMachine, W: Encodable + Contains<M::Message>>(
+    input: Input<EncodedMachine>,
+) -> Option<Input<M>> {
     Some(match input {
-        Input::Message { from, message } => Input::Message { from, message: decode(&message)? },
+        Input::Message { from, message } => {
+            Input::Message { from, message: decode::<W>(&message)?.into_lower().ok()? }
+        }
         Input::Timer(timer) => Input::Timer(decode(&timer)?),
         Input::Disk { ticket, outcome } => {
             let outcome = outcome.map(|content| decode_content(&content));
@@ -220,11 +250,12 @@ fn decode_image<R: DeserializeOwned>(image: &DiskImage<Vec<u8>>) -> DiskImage<R>
 }
 
 /// The host of a wrapped machine. It encodes each effect and passes it to the real host.
-struct EncodingHost<'h> {
+struct EncodingHost<'h, W> {
     host: &'h mut dyn Host<EncodedMachine>,
+    messages: PhantomData<W>,
 }
 
-impl<M: EncodableMachine> Host<M> for EncodingHost<'_> {
+impl<M: EncodableMachine, W: Encodable + Contains<M::Message>> Host<M> for EncodingHost<'_, W> {
     crate::machine::forward_all_but_emit!(host);
 
     fn emit(&mut self, effect: Effect<M>) {
@@ -232,16 +263,16 @@ impl<M: EncodableMachine> Host<M> for EncodingHost<'_> {
         if matches!(effect, Effect::Fact(_)) {
             return;
         }
-        let encoded = encode_effect(effect);
+        let encoded = encode_effect::<M, W>(effect);
         self.host.emit(encoded.unwrap_or(Effect::Halt("a value has no encoding")));
     }
 }
 
-fn encode_effect<M: EncodableMachine>(
+fn encode_effect<M: EncodableMachine, W: Encodable + Contains<M::Message>>(
     effect: Effect<M>,
-) -> Result<Effect<EncodedMachine>, postcard::Error> {
+) -> Result<Effect<EncodedMachine>, EncodingError> {
     Ok(match effect {
-        Effect::Send { to, message } => Effect::Send { to, message: encode(&message)? },
+        Effect::Send { to, message } => Effect::Send { to, message: encode(&W::lower(message))? },
         Effect::Arm { timer, window } => Effect::Arm { timer: encode(&timer)?, window },
         Effect::Cancel(timer) => Effect::Cancel(encode(&timer)?),
         Effect::Read { at, ticket } => Effect::Read { at, ticket: encode(&ticket)? },
@@ -272,7 +303,7 @@ fn encode_effect<M: EncodableMachine>(
 /// Returns an error if a record cannot be encoded.
 pub fn encode_records<R: Serialize>(
     records: &[(DiskPlace, R)],
-) -> Result<Vec<(DiskPlace, Vec<u8>)>, postcard::Error> {
+) -> Result<Vec<(DiskPlace, Vec<u8>)>, EncodingError> {
     records.iter().map(|(place, record)| Ok((*place, encode(record)?))).collect()
 }
 

@@ -76,5 +76,3 @@ pub(crate) fn ask_layer<L: Machine, U: Layered<L>>(
     let sender = sender.and_then(Layered::layer);
     predicate(layer, &PendingMessage { from, message, sender, senders, receivers })
 }
-
-pub use crate::compat::explore::*;

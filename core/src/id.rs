@@ -275,8 +275,6 @@ impl<T> IndexMut<NodeId> for NodeMap<T> {
     }
 }
 
-pub use crate::compat::id::*;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -85,15 +85,16 @@ extern crate self as interregnum_core;
 
 #[macro_use]
 mod format;
-mod compat;
+#[cfg(any(feature = "election", feature = "paxos"))]
+mod giving_way;
 mod hex_dump;
-#[doc(hidden)]
-pub mod internal;
 #[cfg(any(feature = "disk-paxos", feature = "paxos"))]
 mod recent_peak;
 
 // The interface.
 pub mod activity;
+#[doc(hidden)]
+pub mod behaviour;
 pub mod disk;
 #[cfg(feature = "serde")]
 pub mod encoded;
@@ -119,18 +120,25 @@ pub mod store;
 
 // Protocols.
 #[cfg(feature = "disk-paxos")]
+#[doc(hidden)]
 pub mod disk_paxos;
 #[cfg(feature = "election")]
+#[doc(hidden)]
 pub mod election;
 #[cfg(feature = "leadership")]
+#[doc(hidden)]
 pub mod leadership;
 #[cfg(feature = "paxos")]
+#[doc(hidden)]
 pub mod paxos;
 #[cfg(feature = "paxos-lease")]
+#[doc(hidden)]
 pub mod paxos_lease;
 #[cfg(feature = "recovery")]
+#[doc(hidden)]
 pub mod recovery;
 #[cfg(feature = "register")]
+#[doc(hidden)]
 pub mod register;
 
 pub use activity::{Activity, Awaited, FileActivity, Link, LogLevel, WaitingTask};
@@ -153,6 +161,15 @@ pub use reply_count::ReplyCount;
 pub use storage::{Storage, Stored};
 pub use time::{ClockRate, Deadline, LocalTime, Ppm, Span, WallTime};
 
-// Deprecated names, so that existing programs still compile.
-pub use compat::root::*;
-pub use compat::{fold, lens, tally};
+/// The names that the author of a machine needs.
+pub mod prelude {
+    pub use crate::{CallId, Life, NodeId, NodeMap, NodePart, NodeSet, ProcessId};
+    pub use crate::{ClockRate, Deadline, LocalTime, Ppm, Span, WallTime};
+    pub use crate::{Contains, Layered, Layers, Mixed, ReplyCount, Storage, Stored};
+    pub use crate::{Context, HaltReason, Input, Machine, MachineData, Never, Window, machine};
+    pub use crate::{
+        DiskError, DiskImage, DiskOutcome, DiskPlace, DiskSlot, RecordRange, SlotContent, Volume,
+    };
+    pub use crate::{Explorable, PendingMessage, PossibleEvents};
+    pub use crate::{Fingerprint, FingerprintHasher, HashedByDebug, StableHash};
+}

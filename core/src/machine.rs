@@ -41,6 +41,8 @@ impl<T: Clone + Debug + StableHash + Send + Sync + 'static> MachineData for T {}
 pub trait OpaqueValue: MachineData + Copy + Eq {}
 impl<T: MachineData + Copy + Eq> OpaqueValue for T {}
 
+pub(crate) const STOPS_ON_REQUEST: &str = "it was asked to stop";
+
 /// A protocol as a pure state machine.
 #[doc(alias("actor", "state machine", "sans-io"))]
 pub trait Machine: Debug + Sized + 'static {
@@ -73,6 +75,21 @@ pub trait Machine: Debug + Sized + 'static {
 
     /// Handles one input.
     fn step(&mut self, config: &Self::Config, input: Input<Self>, cx: &mut Context<'_, Self>);
+
+    /// Handles the fault `signal_term`, which asks the process to stop. The machine may first hand its work over, in this step and in
+    /// later ones, and then calls [`Context::halt`]. By default it does so at once. It is killed when the fault's grace time is over.
+    #[doc(alias("SIGTERM", "shutdown"))]
+    fn on_stop_request(&mut self, config: &Self::Config, cx: &mut Context<'_, Self>) {
+        let _ = config;
+        cx.halt(STOPS_ON_REQUEST);
+    }
+
+    /// Returns the size of a message, for simulated links with a limited bandwidth. `None` stands for a small message.
+    #[must_use]
+    fn message_bytes(message: &Self::Message) -> Option<u64> {
+        let _ = message;
+        None
+    }
 
     /// Returns the tasks or threads that wait, if the machine runs a program that has some. The simulator asks at the end of a
     /// run in which [`Preview::follows_tasks`] was true, to explain a hang.
@@ -524,6 +541,5 @@ macro_rules! forward_all_but_emit {
 }
 pub(crate) use forward_all_but_emit;
 
-pub use crate::compat::machine::*;
 #[doc(hidden)]
 pub use rare_paths::{RarePathDice, RareSites};

@@ -17,7 +17,6 @@ use crate::{
     PendingMessage, PossibleEvents, ProcessId, SlotContent, StableHash, Volume,
 };
 use alloc::boxed::Box;
-use core::fmt;
 use core::ops::Range;
 use litemap::LiteMap;
 
@@ -63,7 +62,8 @@ pub trait SharesDisks: Explorable<Record: OpaqueValue> {
         &self,
         config: &Self::Config,
         life: Life,
-        (ticket, outcome): (&Self::Ticket, &DiskOutcome<Self::Record>),
+        ticket: &Self::Ticket,
+        outcome: &DiskOutcome<Self::Record>,
     ) -> bool {
         let _ = (config, life, ticket, outcome);
         false
@@ -139,7 +139,7 @@ impl<M, R, K> Contains<M> for Message<M, R, K> {
 }
 
 /// The fact that a disk has stored a record, reported to checkers.
-#[derive(Clone, Copy, PartialEq, Eq, StableHash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, StableHash)]
 pub struct RecordStored<R> {
     /// The process that wrote the record.
     pub by: ProcessId,
@@ -147,17 +147,6 @@ pub struct RecordStored<R> {
     pub at: DiskPlace,
     /// The record.
     pub record: R,
-}
-
-/// Prints the former name `Taken`, so that traces stay comparable.
-impl<R: fmt::Debug> fmt::Debug for RecordStored<R> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Taken")
-            .field("by", &self.by)
-            .field("at", &self.at)
-            .field("record", &self.record)
-            .finish()
-    }
 }
 
 /// A process in a cluster without shared disks: either the wrapped machine or a disk.
@@ -243,11 +232,22 @@ impl<M: SharesDisks> Machine for Networked<M> {
                 if let Input::Message { from, message: Message::Request { number, request } } =
                     input
                 {
-                    disk.on_request::<M>(from, number, request, cx);
+                    let (life, number) = number;
+                    disk.on_request::<M>(from, life, number, request, cx);
                 }
             }
             (Self::User(_), None) => {}
         }
+    }
+
+    fn on_stop_request(&mut self, config: &Self::Config, cx: &mut Context<'_, Self>) {
+        let (Self::User(DiskUser { machine, life, request_counts }), Some(config)) = (self, config)
+        else {
+            return cx.halt(crate::machine::STOPS_ON_REQUEST);
+        };
+        let me = cx.me();
+        let mut host = DiskUserHost { host: cx.host(), config, life: *life, request_counts };
+        machine.on_stop_request(config, &mut Context::new(me, &mut host));
     }
 }
 
@@ -286,7 +286,7 @@ impl<R: OpaqueValue> DiskProcess<R> {
     /// Returns true if this is the next request to carry out for the process: the next one of the same life, or the
     /// first one of a later life. Messages can overtake each other, but the requests of a process to a shared disk stay
     /// in order.
-    fn is_next(&self, from: ProcessId, (life, number): (Life, u32)) -> bool {
+    fn is_next(&self, from: ProcessId, life: Life, number: u32) -> bool {
         match self.last_requests.get(&from) {
             Some((last_life, last_number)) if *last_life == life => number == last_number + 1,
             Some((last_life, _)) if *last_life > life => false,
@@ -298,11 +298,12 @@ impl<R: OpaqueValue> DiskProcess<R> {
     fn on_request<M: SharesDisks<Record = R>>(
         &mut self,
         from: ProcessId,
-        (life, number): (Life, u32),
+        life: Life,
+        number: u32,
         request: DiskRequest<R, M::Ticket>,
         cx: &mut Context<'_, Networked<M>>,
     ) {
-        if !self.is_next(from, (life, number)) {
+        if !self.is_next(from, life, number) {
             return;
         }
         self.last_requests.insert(from, (life, number));
@@ -408,11 +409,12 @@ impl<M: SharesDisks> Explorable for Networked<M> {
             (Self::User(user), Some(config), Message::Answer { life, ticket, outcome })
                 if *life == user.life =>
             {
-                user.machine.hears_at_once(config, user.life, (ticket, outcome))
+                user.machine.hears_at_once(config, user.life, ticket, outcome)
             }
-            (Self::Disk(disk), _, Message::Request { number, request }) => {
+            (Self::Disk(disk), _, Message::Request { number: (life, number), request }) => {
                 let sender = pending.sender.and_then(Layered::layer);
-                disk.is_next(pending.from, *number) && disk.is_immediate::<M>(request, sender)
+                disk.is_next(pending.from, *life, *number)
+                    && disk.is_immediate::<M>(request, sender)
             }
             _ => false,
         }
@@ -454,5 +456,3 @@ impl<R: OpaqueValue> DiskProcess<R> {
         }
     }
 }
-
-pub use crate::compat::networked::*;

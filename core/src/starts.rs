@@ -20,20 +20,12 @@
 //! deployment's zero is not mistaken for the first start.
 
 use crate::{Context, DiskImage, DiskPlace, Machine, SlotContent, StableHash, Volume};
-use core::fmt;
 
 /// The number of a node's start. The deployment writes 0, and the first start is 1.
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[doc(alias("incarnation", "boot count"))]
 pub struct StartNumber(pub u32);
-
-/// Prints the former name `Restart`, so that traces stay comparable.
-impl fmt::Debug for StartNumber {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Restart").field(&self.0).finish()
-    }
-}
 
 /// A machine that counts its starts, and the conversion of start numbers to its records and tickets.
 pub trait CountsStarts: Machine {
@@ -178,5 +170,3 @@ fn last_start<M: CountsStarts>(image: &DiskImage<M::Record>) -> Option<StartNumb
     }
     last
 }
-
-pub use crate::compat::starts::*;

@@ -1,8 +1,7 @@
-//! Scripted tests of machines: a test decides every step. Random runs and searches are in `systems/tests` and
+//! Scripted tests of machines: a test decides every step. Random runs and searches are in `sim/systems/tests` and
 //! `scenarios`.
 
 mod disk_paxos;
-mod former_rules;
 mod harness;
 mod layers;
 mod leadership;

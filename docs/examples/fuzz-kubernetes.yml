@@ -18,6 +18,7 @@ metadata:
   name: fuzz
 spec:
   schedule: "0 20 * * *"
+  timeZone: Etc/UTC
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
@@ -45,11 +46,11 @@ spec:
             - name: fuzz
               image: registry.example.com/interregnum:latest
               workingDir: /campaign
-              # The name of the job ends with a number, which is another one each night.
+              # The name of a job ends with its scheduled time in minutes. That number names the campaign and chooses its seeds.
               command: [sh, -c]
               args:
                 - |
-                  exec interregnum fuzz "$SCENARIOS" --for "$FOR" --seed "${JOB##*-}" \
+                  exec interregnum fuzz "$SCENARIOS" --for "$FOR" --campaign "${JOB##*-}" \
                       --shard auto/20 --out "shards/$JOB_COMPLETION_INDEX" --resume
               env:
                 - name: SCENARIOS
@@ -78,6 +79,7 @@ metadata:
   name: fuzz-report
 spec:
   schedule: "0 6 * * *"
+  timeZone: Etc/UTC
   jobTemplate:
     spec:
       # This job fails if the campaign has found a bug.
@@ -89,10 +91,16 @@ spec:
             - name: report
               image: registry.example.com/interregnum:latest
               workingDir: /campaign
+              # The campaign was scheduled 600 minutes before this job. If you change a schedule, change that number too.
               command: [sh, -c]
               args:
                 - |
-                  exec interregnum report shards/* --max-age 12h --out report
+                  exec interregnum report shards/* --campaign "$((${JOB##*-} - 600))" --out report
+              env:
+                - name: JOB
+                  valueFrom:
+                    fieldRef:
+                      fieldPath: metadata.labels['batch.kubernetes.io/job-name']
               volumeMounts:
                 - name: campaign
                   mountPath: /campaign

@@ -44,7 +44,7 @@ jobs:
           restore-keys: fuzz-${{ matrix.shard }}-
       - name: fuzz
         run: |
-          interregnum fuzz "$SCENARIOS" --for "$FOR" --seed "$GITHUB_RUN_ID" --shard ${{ matrix.shard }}/4 --out fuzz/${{ matrix.shard }}
+          interregnum fuzz "$SCENARIOS" --for "$FOR" --campaign "$GITHUB_RUN_ID" --shard ${{ matrix.shard }}/4 --out fuzz/${{ matrix.shard }}
       - uses: actions/cache/save@v6
         if: always()
         with:
@@ -77,7 +77,7 @@ jobs:
           GH_TOKEN: ${{ github.token }}
         run: |
           code=0
-          interregnum report shards/* --max-age 12h --out report || code=$?
+          interregnum report shards/* --campaign "$GITHUB_RUN_ID" --out report || code=$?
           cat report/summary.md >> "$GITHUB_STEP_SUMMARY"
           # Findings of earlier nights count, too: their issue may have failed.
           titles=$(gh issue list --state all --limit 1000 --json title --jq '.[].title')

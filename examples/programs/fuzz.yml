@@ -1,7 +1,7 @@
 # Tests the servers with new seeds for 30 minutes every night. The findings of earlier nights are retried first.
 #
-# If the example fails, as its README says, so does this job. To repeat a failure on another computer, unpack the artifact with
-# `tar --extract --preserve-permissions`, and run the printed command in its folder, with `./interregnum`.
+# If the example fails, as its README says, so does this job. To repeat a failure on another computer, unpack the artifact
+# `replay` with `tar --extract --preserve-permissions`, and run the printed command in its folder, with `./interregnum`.
 name: Fuzz
 
 on:
@@ -52,13 +52,21 @@ jobs:
           key: fuzz-${{ github.run_id }}-${{ github.run_attempt }}
       # An artifact cannot have a colon in a path, and the files of a node can.
       - name: Pack the report
+        if: ${{ !cancelled() }}
         run: tar --create --gzip --file "$RUNNER_TEMP/fuzz.tar.gz" interregnum-fuzz
-      - name: Pack the report and all that a replay needs
-        if: ${{ failure() }}
-        run: tar --create --gzip --file "$RUNNER_TEMP/fuzz.tar.gz" .
       - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: fuzz
           path: ${{ runner.temp }}/fuzz.tar.gz
           retention-days: 14
+      # The root folder has 50 to 120 MB, and GitHub stores 500 MB for free. Each night packs it again while a finding is open.
+      - name: Pack all that a replay needs
+        if: ${{ failure() }}
+        run: tar --create --gzip --file "$RUNNER_TEMP/replay.tar.gz" .
+      - uses: actions/upload-artifact@v7
+        if: ${{ failure() }}
+        with:
+          name: replay
+          path: ${{ runner.temp }}/replay.tar.gz
+          retention-days: 2

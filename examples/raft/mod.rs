@@ -4,6 +4,8 @@
 mod leader;
 mod log;
 mod register;
+#[cfg(test)]
+mod scripts;
 mod server;
 
 use interregnum_testkit::prelude::*;

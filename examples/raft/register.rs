@@ -35,7 +35,7 @@ impl Request {
     }
 
     pub(super) const fn is_read(&self) -> bool {
-        matches!(self, Self::Read { .. })
+        matches!(self, Self::Read { .. } | Self::Nothing)
     }
 }
 

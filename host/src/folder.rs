@@ -154,7 +154,18 @@ impl DataFolder {
         let mut lock = vec![File::create(&lock).map_err(Error::with_path(&lock))?];
         lock.extend(File::open(path));
         let is_taken = |file: &File| matches!(file.try_lock(), Err(fs::TryLockError::WouldBlock));
-        if lock[0].try_lock().is_err() || lock[1..].iter().any(is_taken) {
+        let is_running = match lock[0].try_lock() {
+            Ok(()) => lock[1..].iter().any(is_taken),
+            Err(fs::TryLockError::WouldBlock) => true,
+            // Without a lock, two starts of the node could break each other's promises.
+            Err(fs::TryLockError::Error(error)) => {
+                return Err(Error::new(format!(
+                    "{}: a node needs a file system with locks, and this one has refused a lock: {error}",
+                    path.display()
+                )));
+            }
+        };
+        if is_running {
             return Err(Error::new(format!("{}: this node is already running", path.display())));
         }
         let identity = verify(path)?;
@@ -255,7 +266,9 @@ fn verify(path: &Path) -> Result<Identity, Error> {
 
 /// Returns true if a node runs in the folder.
 pub(crate) fn is_running(path: &Path) -> bool {
-    File::open(path.join(LOCK_FILE)).is_ok_and(|lock| lock.try_lock().is_err())
+    // On NFS, an exclusive lock would need a file that is open for writing.
+    let lock = File::open(path.join(LOCK_FILE));
+    lock.is_ok_and(|lock| matches!(lock.try_lock_shared(), Err(fs::TryLockError::WouldBlock)))
 }
 
 /// Replaces a file with a durable copy of itself. After a failed sync, the operating system may still show data that is

@@ -52,7 +52,7 @@ impl Keys {
         options.write(true).create_new(true);
         #[cfg(unix)]
         std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-        let text: String = key.iter().map(|byte| format!("{byte:02x}")).collect();
+        let text = hex::encode(key);
         let mut file = options.open(path).map_err(Error::with_path(path))?;
         writeln!(file, "{text}").and_then(|()| file.sync_all()).map_err(Error::with_path(path))?;
         Ok(Self(vec![Key(key)]))
@@ -76,9 +76,9 @@ impl Keys {
                 )));
             }
         }
-        let text = fs::read_to_string(path).map_err(Error::with_path(path))?;
-        let lines = text.trim_start_matches('\u{feff}').split_whitespace();
-        let keys: Option<Vec<_>> = lines.map(parse_key).collect();
+        let bytes = fs::read(path).map_err(Error::with_path(path))?;
+        let (text, ..) = encoding_rs::UTF_8.decode(&bytes);
+        let keys: Option<Vec<_>> = text.split_whitespace().map(parse_key).collect();
         match keys.filter(|keys| matches!(keys.len(), 1 | 2)) {
             Some(keys) => Ok(Self(keys)),
             None => Err(Error::new(format!(
@@ -91,11 +91,6 @@ impl Keys {
 
 fn parse_key(line: &str) -> Option<Key> {
     let mut key = [0; 32];
-    if line.len() != 64 || !line.is_ascii() {
-        return None;
-    }
-    for (at, byte) in key.iter_mut().enumerate() {
-        *byte = u8::from_str_radix(&line[2 * at..2 * at + 2], 16).ok()?;
-    }
+    hex::decode_to_slice(line, &mut key).ok()?;
     (key != [0; 32]).then_some(Key(key))
 }

@@ -61,11 +61,8 @@ pub use listener::answer_calls;
 pub use local::LocalProcess;
 pub use node::{ClusterSettings, Node};
 pub use random::random_number;
-pub use recorder::{RunningRecording, read_recording, write_recording};
+pub use recorder::{RunningRecording, has_recording, read_recording, write_recording};
 pub use replay::{ReplayedProcess, replay};
 
-/// Items for `regent`. They may change in any release.
 #[doc(hidden)]
-pub mod internal {
-    pub use crate::folder::fill_empty_slots;
-}
+pub use folder::fill_empty_slots;

@@ -34,7 +34,8 @@ impl LocalProcess {
     /// If the recording cannot be created.
     pub fn start(
         config: EncodedMachineConfig,
-        (id, life): (ProcessId, Life),
+        id: ProcessId,
+        life: Life,
         folder: &Path,
         recording_limit: u64,
     ) -> Result<Self, Error> {

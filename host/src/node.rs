@@ -206,7 +206,7 @@ impl Node {
         };
         let addresses = self.addresses.clone();
         let reply_address = self.reply_address.clone();
-        Ok(Peers::new((identity.process, life), addresses, reply_address, link))
+        Ok(Peers::new(identity.process, life, addresses, reply_address, link))
     }
 
     fn run_to_end(self, hooks: &mut dyn NodeHooks) -> Result<&'static str, Error> {

@@ -27,7 +27,8 @@ pub(crate) struct Peers {
 
 impl Peers {
     pub(crate) fn new(
-        (own_process, life): (ProcessId, Life),
+        own_process: ProcessId,
+        life: Life,
         addresses: BTreeMap<ProcessId, String>,
         reply_address: Option<String>,
         link: Link,

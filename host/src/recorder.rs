@@ -141,6 +141,12 @@ pub fn write_recording(folder: &Path, recording: &Recording) -> Result<(), Error
     recorder.file.as_ref().map(drop).ok_or_else(error)
 }
 
+/// Returns true if the process with this data folder has begun to record.
+#[must_use]
+pub fn has_recording(folder: &Path) -> bool {
+    folder.join(RECORDINGS_FOLDER).exists()
+}
+
 /// Reads all recordings in the data folder of a process.
 ///
 /// # Errors

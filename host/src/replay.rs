@@ -23,6 +23,8 @@ pub struct ReplayedProcess {
     pub records: Vec<(DiskPlace, Vec<u8>)>,
     /// Its inputs. Injected faults of clocks are not supported.
     pub recording: Recording,
+    /// The planted bugs with which the machine behaves like the recorded one.
+    pub bugs: &'static [&'static str],
 }
 
 /// Executes the processes of one computer again. Returns their recordings, with the checksums of the messages and notices
@@ -142,6 +144,7 @@ impl<'p> Execution<'p> {
         let input = match &mut recorded.input {
             RecordedInput::Start { life, picks, wall, durable } => {
                 let mut host = StepHost::new(recorded.at, *wall, *picks, *life);
+                host.bugs = self.process.bugs;
                 let image = self.disk.restart(durable);
                 let machine =
                     EncodedMachine::boot(config, &image, &mut Context::new(id, &mut host));

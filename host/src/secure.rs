@@ -27,6 +27,13 @@ pub(crate) struct Timeouts {
     handshake: Duration,
 }
 
+/// The two sides of a handshake.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Side {
+    Responder,
+    Initiator,
+}
+
 impl Timeouts {
     pub(crate) fn for_round_trip(round_trip: Duration) -> Self {
         let acknowledgement = round_trip.clamp(Duration::from_millis(100), Duration::from_secs(10));
@@ -75,9 +82,9 @@ fn invalid_data(reason: impl std::fmt::Display) -> io::Error {
     io::Error::new(ErrorKind::InvalidData, reason.to_string())
 }
 
-fn new_handshake(key: &Key, is_initiator: bool) -> Result<HandshakeState, snow::Error> {
+fn new_handshake(key: &Key, side: Side) -> Result<HandshakeState, snow::Error> {
     let builder = Builder::new(PATTERN.parse()?).prologue(PROLOGUE)?.psk(0, &key.0)?;
-    if is_initiator { builder.build_initiator() } else { builder.build_responder() }
+    if side == Side::Initiator { builder.build_initiator() } else { builder.build_responder() }
 }
 
 /// Fills `bytes` before the deadline, even if the data arrives in many small pieces.
@@ -124,7 +131,7 @@ pub(crate) fn connect(
     timeouts: Timeouts,
 ) -> io::Result<(Reader, Writer)> {
     set_timeouts(&stream, timeouts)?;
-    let mut noise = new_handshake(&keys.0[0], true).map_err(invalid_data)?;
+    let mut noise = new_handshake(&keys.0[0], Side::Initiator).map_err(invalid_data)?;
     let mut message = [0; HANDSHAKE_BYTES];
     let mut payload = [0; HANDSHAKE_BYTES];
     noise.write_message(&[], &mut message).map_err(invalid_data)?;
@@ -145,7 +152,7 @@ pub(crate) fn accept(
     let mut payload = [0; HANDSHAKE_BYTES];
     read_until_deadline(&mut stream, &mut message, Instant::now() + timeouts.handshake)?;
     let accepted = keys.0.iter().find_map(|key| {
-        let mut noise = new_handshake(key, false).ok()?;
+        let mut noise = new_handshake(key, Side::Responder).ok()?;
         noise.read_message(&message, &mut payload).ok()?;
         Some(noise)
     });

@@ -34,12 +34,14 @@ pub(crate) struct StepHost {
     rng: ProcessRng,
     pub(crate) life: Life,
     pub(crate) effects: Vec<Effect<EncodedMachine>>,
+    /// The planted bugs. Only the replay of an old recording has some.
+    pub(crate) bugs: &'static [&'static str],
 }
 
 impl StepHost {
     /// `picks` is the seed of the machine's random numbers.
     pub(crate) const fn new(now: LocalTime, wall_offset: i64, picks: u64, life: Life) -> Self {
-        Self { now, wall_offset, rng: ProcessRng::new(picks), life, effects: Vec::new() }
+        Self { now, wall_offset, rng: ProcessRng::new(picks), life, effects: Vec::new(), bugs: &[] }
     }
 }
 
@@ -58,6 +60,10 @@ impl Host<EncodedMachine> for StepHost {
 
     fn life(&mut self) -> Life {
         self.life
+    }
+
+    fn has_bug(&mut self, name: &'static str) -> bool {
+        self.bugs.contains(&name)
     }
 
     fn emit(&mut self, effect: Effect<EncodedMachine>) {

@@ -58,9 +58,10 @@ pub(crate) fn outcome(seed: u64, observed: Observed, evidence: usize) -> Outcome
         nodes: vec![1],
         faults: vec![HOSTILE.to_owned()],
         broken: Some(HOSTILE.to_owned()),
-        shows_planted: false,
+        ..Violation::default()
     });
     Outcome {
+        revision: Outcome::REVISION,
         seed,
         observed,
         fingerprint: Fingerprint(1),
@@ -74,6 +75,7 @@ pub(crate) fn outcome(seed: u64, observed: Observed, evidence: usize) -> Outcome
         counts: [("served".to_owned(), 1)].into(),
         calm: None,
         drawn: Vec::new(),
+        focus: None,
         violation,
         highlights: Vec::new(),
         highlights_left_out: 0,
@@ -81,6 +83,8 @@ pub(crate) fn outcome(seed: u64, observed: Observed, evidence: usize) -> Outcome
         lanes: Vec::new(),
         tables: Vec::new(),
         curves: Vec::new(),
+        time_line: Vec::new(),
+        measures: None,
         latency: Default::default(),
         caveats: Vec::new(),
     }
@@ -182,7 +186,7 @@ pub(crate) fn recording(lines: u64) -> FailureRecording {
 
 /// Returns a failing run of a planted bug.
 fn failed(seed: u64, evidence: usize, replay: &str) -> KeptRun {
-    let judgement = Judgement { verdict: Verdict::Failed, reasons: Vec::new() };
+    let judgement = Judgement::of(Verdict::Failed);
     let run =
         KeptRun::new(outcome(seed, Observed::Violated, evidence), judgement, replay.to_owned());
     KeptRun { recording: Some(recording(30)), ..run }
@@ -235,4 +239,9 @@ pub(crate) fn audit() -> AuditResults {
     let of = "9.9.9".to_owned();
     let error = Some(HOSTILE.to_owned());
     AuditResults { of, rows, exempt: vec![exempt], interrupted: true, error }
+}
+
+/// Returns the outcome with the facts that its texts hold, as if 0.1.6 had stored it.
+pub(crate) fn as_stored_by_0_1_6(outcome: Outcome) -> Outcome {
+    serde_json::from_value(serde_json::json!(Outcome { revision: 0, ..outcome })).unwrap()
 }

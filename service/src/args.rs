@@ -120,7 +120,7 @@ pub(crate) struct ServeArgs {
     /// Answer `GET /metrics` at this address, such as 127.0.0.1:9400
     #[arg(long, value_name = "ADDRESS", env = "REGENT_METRICS")]
     pub(crate) metrics: Option<SocketAddr>,
-    /// Create no cgroups; processes that leave the program's process group are then not killed
+    /// Create no cgroups; only `regent lead` and its guard can then kill a program
     #[arg(long)]
     pub(crate) no_cgroups: bool,
     /// Only read everything that a start reads, and report what would prevent it; the service may run

@@ -71,13 +71,6 @@ impl Cgroup {
         }
     }
 
-    /// Returns the ids of the processes, without those in cgroups further down.
-    pub(crate) fn processes(&self) -> Vec<i32> {
-        let text = fs::read_to_string(self.0.join(PROCESSES_FILE)).unwrap_or_default();
-        // Processes of other containers are listed as 0.
-        text.lines().filter_map(|line| line.parse().ok()).filter(|pid| *pid > 0).collect()
-    }
-
     /// Removes the cgroup and those below it, as far as they are empty.
     pub(crate) fn remove(&self) {
         remove_folders(&self.0);

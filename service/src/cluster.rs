@@ -76,15 +76,18 @@ impl Cluster {
         let path = folder.join(SETTINGS_FILE);
         let with_path = |error| Failure::usage(format!("{}: {error}", path.display()));
         let with_advice = |error: &str| with_path(format!("{}; {COPY_ADVICE}", error.trim()));
-        let text = fs::read_to_string(&path).map_err(|error| match error.kind() {
+        let bytes = fs::read(&path).map_err(|error| match error.kind() {
             io::ErrorKind::NotFound if has_data(&folder) => with_advice("no such file"),
             io::ErrorKind::NotFound => with_path(
                 "no such file; name the cluster's folder with `--dir`, or found one with `regent init --nodes`".to_owned(),
             ),
             _ => with_advice(&error.to_string()),
         })?;
+        let (text, _, has_errors) = encoding_rs::UTF_8.decode(&bytes);
         // The parser's error would quote them.
-        if text.contains(|found: char| found.is_ascii_control() && !found.is_whitespace()) {
+        if has_errors
+            || text.contains(|found: char| found.is_ascii_control() && !found.is_whitespace())
+        {
             return Err(with_advice("found bytes that are no text"));
         }
         let settings = Settings::parse(&text).map_err(|error| with_advice(&error))?;

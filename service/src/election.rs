@@ -1,8 +1,8 @@
 //! The machines of the election, and their times. All times follow from the term.
 
+use interregnum_core::behaviour::Adaptation;
 use interregnum_core::consensus::{ClientId, RequestId};
 use interregnum_core::encoded::{EncodedMachineConfig, encode, encode_records};
-use interregnum_core::internal::Adaptation;
 use interregnum_core::leadership::{
     self, ChangingLog, Config, CorrectRules, Epoch, LeadershipProcess, ProcessLayout, RoleKey,
     RoleName, Terms,

@@ -12,13 +12,15 @@ use crate::log;
 use crate::program_file::ProgramFile;
 use crate::roster::{KnownNode, Roster};
 use crate::settings::KEY_FILE;
+use interregnum_core::behaviour::{Adaptation, Behaviour};
 use interregnum_core::encoded::{EncodedMachine, decode, encode};
-use interregnum_core::internal::Adaptation;
 use interregnum_core::leadership::{Call, Epoch, RoleId, RoleKey, RoleName, STORE};
 use interregnum_core::paxos::eras::{self, DiskNumber, Stop};
 use interregnum_core::recorded::{RecordedInput, Recording, TimedInput};
 use interregnum_core::{CallId, Layers, LocalTime, NodeId, NodePart, ProcessId, Span, paxos};
-use interregnum_host::{Keys, ReplayedProcess, read_recording, replay, write_recording};
+use interregnum_host::{
+    Keys, ReplayedProcess, has_recording, read_recording, replay, write_recording,
+};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -36,11 +38,11 @@ pub(crate) fn export(place: &Place, args: &ExportArgs) -> Outcome {
     }
     let roster = ProgramFile::newest_roster(&cluster)?;
     let mut recordings = read_recordings(&cluster, &roster)?;
-    let (behaviour, leaders) = verify(&cluster, &roster, &recordings)?;
+    let (release, leaders) = verify(&cluster, &roster, &recordings)?;
     let roles = number_roles(&mut recordings);
     let mut recordings = execute::<RoleId>(
         &cluster,
-        behaviour,
+        release,
         &recordings,
         &|node| eras::Member::plain(node).disk,
         &mut |_, _, _| {},
@@ -49,7 +51,8 @@ pub(crate) fn export(place: &Place, args: &ExportArgs) -> Outcome {
     let summary = format!("{}{}", leaders.describe(&roster), legend(&roster, &roles));
     write_folder(
         &recordings,
-        &scenario((&cluster, &roster), behaviour, &recordings, &roles, &summary),
+        &scenario(&cluster, &roster, release, &recordings, &roles, &summary),
+        release.behaviour,
         &args.out,
     )?;
     log::result(format!("{summary}\nJudge the recording with:"));
@@ -122,53 +125,75 @@ fn read_recordings(cluster: &Cluster, roster: &Roster) -> Result<Vec<Recording>,
     Ok(recordings)
 }
 
-/// The differences between the releases that may have made a recording.
-#[derive(Clone, Copy)]
-struct Behaviour {
-    snapshot_interval: u64,
-    adaptation: Adaptation,
+/// The file beside a node's recording with the revision of the [`Behaviour`] that has begun it.
+const REVISION_FILE: &str = "recorded-revision";
+
+/// Names the behaviour of this release in the node's folder, if the node is about to begin its recording.
+pub(crate) fn name_behaviour(cluster: &Cluster, name: &str) -> Result<(), Failure> {
+    let folder = cluster.recording_folder(name, NodePart::MAIN);
+    if !cluster.settings.record || has_recording(&folder) {
+        return Ok(());
+    }
+    write_whole(&folder.join(REVISION_FILE), &format!("{}\n", Behaviour::PRESENT.revision), 0o644)
 }
 
-/// Returns the behaviour with which the processes were recorded, and the leaders of that run. A recording does not say which
-/// version has made it.
+/// Returns the revision that the recordings name. Those of releases before 0.1.7 name none.
+fn named_revision(cluster: &Cluster, roster: &Roster) -> Option<u32> {
+    roster.nodes.values().find_map(|node| {
+        let path = cluster.recording_folder(&node.name, NodePart::MAIN).join(REVISION_FILE);
+        fs::read_to_string(path).ok()?.trim().parse().ok()
+    })
+}
+
+/// The differences between the releases that may have made a recording.
+#[derive(Clone, Copy)]
+struct Release {
+    behaviour: Behaviour,
+    snapshot_interval: u64,
+}
+
+/// Returns the release with which the processes repeat what they have sent, and the leaders of that run.
 fn verify(
     cluster: &Cluster,
     roster: &Roster,
     recordings: &[Recording],
-) -> Result<(Behaviour, Leaders), Failure> {
-    let present = election::snapshot_interval(cluster.settings.term);
-    let oldest = election::MAX_SNAPSHOT_INTERVAL;
-    let releases = [
-        (present, Adaptation::Full),
-        (present, Adaptation::KeepsStuckLeader),
-        (present, Adaptation::KeepsSlowLeader),
-        (oldest, Adaptation::KeepsSlowLeader),
-        (present, Adaptation::Fixed),
-        (oldest, Adaptation::Fixed),
-    ];
-    for (snapshot_interval, adaptation) in releases {
-        let behaviour = Behaviour { snapshot_interval, adaptation };
+) -> Result<(Release, Leaders), Failure> {
+    let revision = named_revision(cluster, roster);
+    let mut releases = Vec::new();
+    for behaviour in Behaviour::ALL {
+        if revision.is_some_and(|revision| revision != behaviour.revision) {
+            continue;
+        }
+        let snapshot_interval = election::snapshot_interval(cluster.settings.term);
+        releases.push(Release { behaviour, snapshot_interval });
+        // Before the revision 3, the interval did not always depend on the term.
+        if behaviour.revision < 3 {
+            releases
+                .push(Release { behaviour, snapshot_interval: election::MAX_SNAPSHOT_INTERVAL });
+        }
+    }
+    for release in releases {
         let mut leaders = Leaders::default();
         let executed = execute::<RoleName>(
             cluster,
-            behaviour,
+            release,
             recordings,
             &|node| DiskNumber(roster.nodes[&node].disk),
             &mut |process, at, machine| leaders.observe(process, at, machine),
         );
         if executed.is_ok_and(|executed| executed == recordings) {
-            return Ok((behaviour, leaders));
+            return Ok((release, leaders));
         }
     }
     Err(Failure::failed(
         "the processes behave differently when they are executed again; all starts must be recorded completely, with one \
-         term, one clock and this version",
+         term, one clock and one version of regent, which is not later than this one",
     ))
 }
 
 fn execute<N: RoleKey + Serialize + DeserializeOwned>(
     cluster: &Cluster,
-    Behaviour { snapshot_interval, adaptation }: Behaviour,
+    Release { behaviour, snapshot_interval }: Release,
     recordings: &[Recording],
     disk_of: &dyn Fn(NodeId) -> DiskNumber,
     observe: &mut dyn FnMut(ProcessId, LocalTime, &EncodedMachine),
@@ -180,14 +205,19 @@ fn execute<N: RoleKey + Serialize + DeserializeOwned>(
             node_count: cluster.founder_count(),
             term: cluster.settings.term,
             snapshot_interval,
-            adaptation,
+            adaptation: behaviour.adaptation,
         };
         let records = if part == NodePart::MAIN {
             election.initial_records::<N>(disk_of(node))
         } else {
             Vec::new()
         };
-        ReplayedProcess { machine: election.machine::<N>(), records, recording: recording.clone() }
+        ReplayedProcess {
+            machine: election.machine::<N>(),
+            records,
+            recording: recording.clone(),
+            bugs: behaviour.bugs,
+        }
     };
     Ok(replay(&Vec::from_iter(recordings.iter().map(to_process)), observe)?)
 }
@@ -269,8 +299,9 @@ fn legend(roster: &Roster, roles: &[RoleName]) -> String {
 
 /// Returns a scenario from which the simulator derives the configuration that [`Election`] has.
 fn scenario(
-    (cluster, roster): (&Cluster, &Roster),
-    Behaviour { snapshot_interval, adaptation }: Behaviour,
+    cluster: &Cluster,
+    roster: &Roster,
+    Release { behaviour, snapshot_interval }: Release,
     recordings: &[Recording],
     roles: &[RoleName],
     summary: &str,
@@ -306,13 +337,18 @@ fn scenario(
         "network": { "delay": longest(500) },
         "disks": { "sync": longest(200) },
     });
-    if adaptation != Adaptation::Full {
-        scenario["settings"]["timeouts"] = json!(adaptation.name());
+    if behaviour.adaptation != Adaptation::Full {
+        scenario["settings"]["timeouts"] = json!(behaviour.adaptation.name());
     }
     scenario
 }
 
-fn write_folder(recordings: &[Recording], scenario: &Value, out: &Path) -> Result<(), Failure> {
+fn write_folder(
+    recordings: &[Recording],
+    scenario: &Value,
+    behaviour: Behaviour,
+    out: &Path,
+) -> Result<(), Failure> {
     fs::create_dir_all(out).map_err(Failure::of_file(out))?;
     for recording in recordings {
         write_recording(&out.join(recording.process.to_string().replace('/', "-")), recording)?;
@@ -326,7 +362,8 @@ fn write_folder(recordings: &[Recording], scenario: &Value, out: &Path) -> Resul
     let processes = recordings.iter().map(|recording| (recording.process, "127.0.0.1:1"));
     let processes: Vec<_> = processes.collect();
     let settings = json!({
-        "version": 1, "protocol_revision": 4, "cluster": "0", "processes": processes, "record": 0, "seed": "0",
+        "version": 1, "protocol_revision": behaviour.revision, "cluster": "0", "processes": processes,
+        "record": 0, "seed": "0",
     });
     write_whole(&out.join("scenario.json"), &format!("{scenario:#}\n"), 0o644)?;
     write_whole(&out.join("cluster.json"), &format!("{settings:#}\n"), 0o644)

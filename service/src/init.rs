@@ -6,6 +6,7 @@ use crate::args::{InitArgs, JoinArgs};
 use crate::cluster::{Cluster, Place, SETTINGS_FILE, write_whole};
 use crate::election::Election;
 use crate::exit::{self, Failure, Outcome};
+use crate::peers::Credentials;
 use crate::program_file::ProgramFile;
 use crate::protocol::PeerRequest;
 use crate::roster::{KnownNode, Roster};
@@ -127,9 +128,12 @@ fn require_stopped(cluster: &Cluster, roster: &Roster) -> Result<(), Failure> {
     let mut running = members.iter().copied().find(|node| address::accepts(&node.address));
     if running.is_none() && !removed.is_empty() {
         let addresses = removed.iter().map(|node| &*node.address);
-        let reports =
-            peers::ask_addresses((cluster, &cluster.keys()?), addresses, &PeerRequest::Report)
-                .reports;
+        let reports = peers::ask_addresses(
+            Credentials { cluster, keys: &cluster.keys()? },
+            addresses,
+            &PeerRequest::Report,
+        )
+        .reports;
         running = removed.into_iter().rfind(|node| reports.contains_key(&node.address));
     }
     for KnownNode { name, address, .. } in members {
@@ -242,7 +246,11 @@ fn create_founder(cluster: &Cluster, name: &str) -> Outcome {
         .iter()
         .filter(|other| other.name != name)
         .map(|other| &*other.address);
-    let answers = peers::ask_addresses((cluster, &cluster.keys()?), others, &PeerRequest::Report);
+    let answers = peers::ask_addresses(
+        Credentials { cluster, keys: &cluster.keys()? },
+        others,
+        &PeerRequest::Report,
+    );
     let reports = &answers.reports;
     let reasons = answers.reasons();
     if reports.values().any(|report| report.known_nodes.contains(&node)) {

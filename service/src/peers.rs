@@ -15,6 +15,13 @@ use std::time::{Duration, Instant};
 const WAITS: [Duration; 3] =
     [Duration::from_millis(250), Duration::from_millis(250), Duration::from_millis(500)];
 
+/// The cluster to which a sender belongs, and the keys that prove it.
+#[derive(Clone, Copy)]
+pub(crate) struct Credentials<'c> {
+    pub(crate) cluster: &'c Cluster,
+    pub(crate) keys: &'c Keys,
+}
+
 /// The results of a request to several nodes. A node that is in neither map was silent, which does not mean that it is down.
 #[derive(Clone, Default)]
 pub(crate) struct Answers<K> {
@@ -46,13 +53,13 @@ impl<K> Answers<K> {
 
 /// Sends a request to all of these nodes at once. It takes at most a second, so it waits for no name server.
 pub(crate) fn ask(
-    (cluster, keys): (&Cluster, &Keys),
+    sender: Credentials<'_>,
     roster: &Roster,
     nodes: impl Iterator<Item = NodeId>,
     request: impl Fn(NodeId) -> PeerRequest,
 ) -> Answers<NodeId> {
     let requests = nodes.map(|node| (node, roster.address(node), request(node)));
-    let Answers { mut reports, mut errors } = ask_each((cluster, keys), requests.collect());
+    let Answers { mut reports, mut errors } = ask_each(sender, requests.collect());
     reports.retain(|node, report| {
         let other =
             report.member.as_ref().filter(|member| member.id.is_none_or(|(id, _)| id != *node));
@@ -67,7 +74,7 @@ pub(crate) fn ask(
 
 /// Sends one request to all of these addresses at once, after their names are looked up. Returns the answers by address.
 pub(crate) fn ask_addresses<'a>(
-    sender: (&Cluster, &Keys),
+    sender: Credentials<'_>,
     addresses: impl Iterator<Item = &'a str>,
     request: &PeerRequest,
 ) -> Answers<String> {
@@ -94,7 +101,7 @@ pub(crate) fn answer(
 }
 
 fn ask_each<K: Clone + Ord + Send + Sync + 'static>(
-    (cluster, keys): (&Cluster, &Keys),
+    Credentials { cluster, keys }: Credentials<'_>,
     mut open: Vec<(K, &str, PeerRequest)>,
 ) -> Answers<K> {
     let (answer_sender, answers) = channel();

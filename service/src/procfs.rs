@@ -1,7 +1,7 @@
 //! Facts about processes from `/proc`.
 
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::PathBuf;
 
@@ -57,19 +57,46 @@ impl ProcessStart {
     }
 }
 
-/// Returns true if `/proc` lists no process but this one and `other`. The listing can miss a process that forks meanwhile.
-pub(crate) fn lists_only_self_and(other: i32) -> bool {
-    let Ok(entries) = fs::read_dir("/proc") else { return false };
-    let known = [std::process::id().cast_signed(), other];
-    for entry in entries {
-        let Ok(entry) = entry else { return false };
-        let pid = entry.file_name().to_str().and_then(|name| name.parse().ok());
-        if pid.is_some_and(|pid| !known.contains(&pid)) {
-            return false;
+/// Returns the children of a process, also those that `/proc` hides. The list is empty if the kernel does not have it.
+pub(crate) fn children(pid: i32) -> Vec<i32> {
+    let mut children = Vec::new();
+    if shows_own_ids() {
+        for thread in fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten() {
+            let list = fs::read_to_string(thread.path().join("children")).unwrap_or_default();
+            children.extend(list.split_whitespace().filter_map(|id| id.parse::<i32>().ok()));
         }
     }
-    let hides_processes = read_text("/proc/self/mountinfo").contains("hidepid=");
-    shows_own_ids() && !hides_processes
+    children
+}
+
+/// Returns true if a process only waits to be reaped.
+pub(crate) fn is_zombie(pid: i32) -> bool {
+    stat(pid).is_some_and(|stat| stat.has_ended)
+}
+
+/// Returns the descendants of `root`, parents first, apart from the `spared` children and their descendants. The list can miss a
+/// process that is hidden, or that starts or loses its parent meanwhile. It misses no child.
+pub(crate) fn descendants(root: i32, spared: &BTreeSet<i32>) -> Vec<i32> {
+    if !shows_own_ids() {
+        return Vec::new();
+    }
+    let mut by_parent = BTreeMap::<_, BTreeSet<_>>::new();
+    for entry in fs::read_dir("/proc").into_iter().flatten().flatten() {
+        if let Some(pid) = entry.file_name().to_str().and_then(|name| name.parse().ok())
+            && let Some(Stat { parent, .. }) = stat(pid)
+        {
+            by_parent.entry(parent).or_default().insert(pid);
+        }
+    }
+    let mut own = by_parent.remove(&root).unwrap_or_default();
+    own.extend(children(root));
+    let mut found = Vec::from_iter(own.difference(spared).copied());
+    let mut next = 0;
+    while let Some(parent) = found.get(next) {
+        found.extend(by_parent.remove(parent).unwrap_or_default());
+        next += 1;
+    }
+    found
 }
 
 fn read_text(path: &str) -> String {
@@ -82,7 +109,7 @@ fn own_status(field: &str) -> Option<String> {
 }
 
 /// Returns false if `/proc` was mounted in an outer namespace, where the same ids belong to other processes.
-fn shows_own_ids() -> bool {
+pub(crate) fn shows_own_ids() -> bool {
     own_status("NSpid:").is_none_or(|ids| ids == std::process::id().to_string())
 }
 

@@ -79,6 +79,10 @@ pub(crate) fn parse_time(text: &str) -> Result<Span, String> {
     let expected = || format!("found `{text}`, expected a time such as 500ms, 10s or 2m");
     // The micro sign and the Greek letter look the same.
     let ascii = text.replace(['\u{b5}', '\u{3bc}'], "u");
+    // The library reads `M` as months, which is never meant here.
+    if ascii.split(|it: char| !it.is_alphabetic()).any(|unit| unit == "M") {
+        return Err(format!("found `{text}`, expected a small `m` for minutes, as in 5m"));
+    }
     let duration = humantime::parse_duration(&ascii).map_err(|_| expected())?;
     u64::try_from(duration.as_nanos()).map(Span::nanos).map_err(|_| expected())
 }
@@ -164,6 +168,14 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
     use proptest::test_runner::{Config, RngSeed};
+
+    #[test]
+    fn a_capital_m_is_not_taken_for_months() {
+        assert_eq!(parse_time("5m"), Ok(Span::secs(300)));
+        for text in ["5M", "1h 5M"] {
+            assert!(parse_time(text).unwrap_err().contains("a small `m`"), "{text}");
+        }
+    }
 
     fn settings(term: Span, group: Option<String>) -> Settings {
         let nodes = ["a=127.0.0.1:1", "b=[::1]:2", "c=C.example:3"]

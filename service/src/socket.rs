@@ -6,12 +6,17 @@ use crate::exit::{self, Failure};
 use crate::protocol::{Request, Response};
 use crate::settings::Member;
 use nix::sys::socket::{MsgFlags, getsockopt, send, sockopt::PeerCredentials};
+use rustix::net::{
+    RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer,
+    SendAncillaryMessage, SendFlags, recvmsg, sendmsg,
+};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::fs::File;
-use std::io::{self, BufRead as _, BufReader, ErrorKind, Read as _};
+use std::io::{self, BufRead as _, BufReader, ErrorKind, IoSlice, IoSliceMut, Read as _};
+use std::mem::MaybeUninit;
 use std::net::Shutdown;
-use std::os::fd::AsRawFd as _;
+use std::os::fd::{AsFd, AsRawFd as _, BorrowedFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -51,16 +56,17 @@ impl Sender {
     /// Sends a short message without waiting: a stopped receiver must not keep the sender from killing a program. If the
     /// message does not fit, the connection is closed, so that the receiver notices the gap.
     pub(crate) fn send(&self, message: &impl Serialize) {
-        if !self.try_send(message) {
+        if self.try_send(message).is_err() {
             self.close();
         }
     }
 
-    /// Sends a short message without waiting. Returns false if it does not fit; the connection is then unusable.
-    pub(crate) fn try_send(&self, message: &impl Serialize) -> bool {
-        let flags = MsgFlags::MSG_DONTWAIT | MsgFlags::MSG_NOSIGNAL;
-        let is_sent = |line: Vec<u8>| send(self.0.as_raw_fd(), &line, flags) == Ok(line.len());
-        encode_line(message).is_ok_and(is_sent)
+    /// Sends a short message without waiting. Fails with `WouldBlock` if it does not fit; the connection is then unusable.
+    pub(crate) fn try_send(&self, message: &impl Serialize) -> io::Result<()> {
+        let line = encode_line(message)?;
+        let sent =
+            send(self.0.as_raw_fd(), &line, MsgFlags::MSG_DONTWAIT | MsgFlags::MSG_NOSIGNAL)?;
+        if sent == line.len() { Ok(()) } else { Err(ErrorKind::WouldBlock.into()) }
     }
 
     /// Returns true if the other side is in this process's container, or in one below it.
@@ -101,6 +107,34 @@ impl Receiver {
     pub(crate) fn messages<T: DeserializeOwned>(&mut self) -> impl Iterator<Item = T> {
         std::iter::from_fn(|| self.receive(None).ok()).flatten()
     }
+}
+
+impl AsFd for Receiver {
+    fn as_fd(&self) -> BorrowedFd<'_> {
+        self.stream.get_ref().as_fd()
+    }
+}
+
+/// Passes an open file to the other side, together with one byte.
+pub(crate) fn send_descriptor(stream: &UnixStream, file: BorrowedFd<'_>) -> io::Result<()> {
+    let files = [file];
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
+    let mut control = SendAncillaryBuffer::new(&mut space);
+    control.push(SendAncillaryMessage::ScmRights(&files));
+    sendmsg(stream, &[IoSlice::new(b"\n")], &mut control, SendFlags::empty())?;
+    Ok(())
+}
+
+/// Takes the file of [`send_descriptor`].
+pub(crate) fn receive_descriptor(stream: &UnixStream) -> io::Result<OwnedFd> {
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
+    let mut control = RecvAncillaryBuffer::new(&mut space);
+    recvmsg(stream, &mut [IoSliceMut::new(&mut [0])], &mut control, RecvFlags::CMSG_CLOEXEC)?;
+    let file = match control.drain().next() {
+        Some(RecvAncillaryMessage::ScmRights(mut files)) => files.next(),
+        _ => None,
+    };
+    file.ok_or_else(|| io::Error::other("no open file has arrived"))
 }
 
 /// Calls `act` with a short name of the socket, because the kernel accepts only 107 bytes.

@@ -61,9 +61,7 @@ fn a_node_that_the_command_does_not_reach_is_not_taken_for_dead() {
         cluster.network().end_losses(0);
     }
     assert!(!cluster.read("lead.log").contains("stopped"));
-    for node in 1..3 {
-        cluster.services[node] = None;
-    }
+    cluster.services[1..3].fill_with(|| None);
     cluster.network().lose(0, first_syn);
     cluster.fail(3, &["init", "--again"], 1, "node a still runs");
 }

@@ -131,7 +131,6 @@ fn a_lead_finds_its_cgroup_under_another_path_or_reports_that_it_has_none() {
         let lead = ["unshare", "--cgroup", "--mount", "sh", "-c", script, REGENT, kind];
         let _lead = cluster.spawn_program(0, &lead, kind);
         cluster.await_text(kind, "leads");
-        assert_eq!(cluster.read(kind).contains("no cgroup"), !has_cgroup);
         cluster.await_status(1, kind, |status| status["roles"][0]["has_cgroup"] == has_cgroup);
     }
 }

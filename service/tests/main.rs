@@ -15,6 +15,8 @@ mod operators;
 mod recording;
 mod replacements;
 mod schedules;
+mod stored;
 mod support;
 mod trials;
 mod upgrade;
+mod without_cgroups;

@@ -127,9 +127,7 @@ fn a_change_is_complete_only_when_the_new_members_have_the_log() {
     await_metric("\nregent_is_member 0\n");
 
     // The spare has lost its messages, and never asks. A single removed node tells it, even after a restart.
-    for node in 1..4 {
-        cluster.services[node] = None;
-    }
+    cluster.services[1..4].fill_with(|| None);
     cluster.serve(0, &[]);
     cluster.serve(3, &[]);
     assert_eq!(cluster.succeed(3, &["members", "d"]), "The members are d, of which 0 may fail.\n");
@@ -316,9 +314,7 @@ fn a_drain_needs_a_majority_of_the_present_members() {
         cluster.join(node, &[]);
     }
     cluster.set_members(&[0, 1, 2, 3, 4]);
-    for node in 2..5 {
-        cluster.services[node] = None;
-    }
+    cluster.services[2..5].fill_with(|| None);
     cluster.fail(0, &["drain", "e"], 1, "neither node e nor a majority");
 }
 

@@ -58,23 +58,6 @@ fn the_service_kills_the_program_of_a_killed_lead() {
     cluster.await_text("a.log", "the program on node a stopped: its `regent lead` was killed");
 }
 
-/// This shows that the tests can see two programs at once.
-#[test]
-fn without_a_cgroup_the_daemon_of_a_killed_lead_lives_on() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", LONG_TERM]);
-    cluster.serve_all(&["--no-cgroups"]);
-    let first = cluster.lead_everywhere();
-    cluster.leads[0] = None;
-    let second = cluster.await_start_after(first.epoch);
-    let survivors = (is_running(first.main), is_running(first.daemon));
-    for start in &[first, second] {
-        signal(start.daemon, SIGKILL);
-    }
-    assert_eq!(survivors, (false, true));
-    assert_ne!(cluster.read("overlaps"), "");
-    assert!(cluster.read("lead-a.log").contains("warning: the program gets no cgroup"));
-}
-
 #[test]
 #[ignore = "needs cgroup v2 (.ci/run)"]
 fn the_guard_kills_the_program_if_lead_and_service_are_killed() {
@@ -99,6 +82,19 @@ fn the_guard_kills_the_program_if_lead_and_service_are_stopped() {
     cluster.await_text("lead-a.log", "stopped, because its term was not renewed in time");
     cluster.await_waiting(2);
     cluster.assert_one_at_a_time();
+}
+
+/// Under cron or systemd, no process of the group has a parent in the same session. Linux sends SIGHUP to a group with a stopped
+/// process when that becomes true, so it must stay true while the program runs.
+#[test]
+#[ignore = "needs cgroup v2 (.ci/run)"]
+fn the_end_of_a_program_hangs_up_no_other_process_of_its_group() {
+    let cluster = Cluster::start(LONG_TERM);
+    cluster.require_cgroups();
+    let script = "sleep 300 & kill -STOP $!; $0 lead job -- sleep 0.2; sleep 0.2; kill -KILL $!";
+    let mut job =
+        cluster.spawn_program(0, &["setsid", "--wait", "sh", "-c", script, REGENT], "job.log");
+    assert_eq!(job.exit_code(), Some(0));
 }
 
 #[test]

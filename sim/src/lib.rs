@@ -8,6 +8,7 @@
 //! | module | content |
 //! | --- | --- |
 //! | [`scenario`] | the format of scenario files |
+//! | `files` | the file system of real programs and modules, and its losses in a power failure |
 //! | [`cluster`] | nodes, links, disks and clocks, and the events that happen to them |
 //! | [`check`] | properties, and shared checks |
 //! | [`system`] | the trait [`System`](system::System), which each protocol implements |
@@ -19,24 +20,26 @@
 //! | [`run`] | the loop of one run: virtual time, faults, the calm phase |
 //! | [`explore`] | every order of events within bounds |
 //! | [`registry`] | systems behind one interface, and the loading of scenario files |
-//! | [`campaign`] | many runs: planted bugs, fuzzing, shrinking of failures |
+//! | [`campaign`] | many runs: planted bugs, fuzzing, the reduction of failures |
 
 #![forbid(unsafe_code)]
 
 pub mod campaign;
 pub mod check;
 pub mod cluster;
-mod compat;
 pub mod explore;
 #[doc(hidden)]
-pub mod internal;
+pub mod files;
 mod liveness;
-mod measure;
+#[doc(hidden)]
+pub mod measure;
 pub mod outcome;
 mod plan;
 pub mod prelude;
+#[doc(hidden)]
 pub mod record;
 pub mod registry;
+#[doc(hidden)]
 pub mod run;
 pub mod system;
 

@@ -7,13 +7,13 @@ pub use crate::check::{BugExemption, PlantedBug};
 pub use crate::check::{CallOutcome, Linearizability, OperationDecoder, RequestedOperation};
 pub use crate::check::{CheckRule, HighlightKind, Judge, Property, RoleTimeline};
 pub use crate::cluster::clock::TrueTime;
+pub use crate::cluster::event::{Client, CrashCause, DropCause, Event, EventKind, EventKinds};
 pub use crate::cluster::rng::SeededRng;
-pub use crate::cluster::seen::{Client, CrashCause, DropCause, Event, EventKind, EventKinds};
 pub use crate::cluster::{Deployed, Deployment, HostBug};
 pub use crate::registry::{AnySystem, Registration, Registry, register};
 pub use crate::scenario::ChaosKind;
 pub use crate::scenario::Mistake;
-pub use crate::system::{ChangeRequest, Membership};
+pub use crate::system::{ChangeRequest, Classifier, Description, Hosting, Membership};
 pub use crate::system::{ClientContext, ClosedLoop, Workload};
 pub use crate::system::{ClientSettings, ReplyMeaning, Requests, RetryingClients};
 pub use crate::system::{
@@ -21,16 +21,4 @@ pub use crate::system::{
     Tolerance, TrueDelays,
 };
 pub use crate::system::{Moments, Storyteller, Wording};
-pub use interregnum_core::*;
-
-#[expect(deprecated, reason = "programs may still use the former names")]
-#[doc(hidden)]
-pub use crate::{
-    check::linear::Budget,
-    check::planted_bugs::Deviations,
-    check::{Answer, Answers, Asked, Core, Decoder, Exempt, Histories, Mutant, Tally},
-    cluster::Misdeed,
-    cluster::rng::Dice,
-    cluster::seen::{Kind, Kinds, Seen},
-    system::{Clients, Meaning, Variation},
-};
+pub use interregnum_core::prelude::*;

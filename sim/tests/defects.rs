@@ -5,7 +5,7 @@ use crate::small_system::{Small, SmallMachine};
 use crate::support::{CountingCheck, callers};
 use interregnum_sim::campaign::audit::{CatchResult, PreparedBug, try_planted_bug};
 use interregnum_sim::campaign::recording::record_failure;
-use interregnum_sim::campaign::shrink::{ShrinkError, shrink_run};
+use interregnum_sim::campaign::reduction::{ReductionError, reduce_run};
 use interregnum_sim::campaign::{Seeds, run_checked};
 use interregnum_sim::outcome::verdict::{self, Verdict, judge};
 use interregnum_sim::outcome::{Observed, Outcome, Violation};
@@ -87,7 +87,7 @@ fn system(defect: Defect) -> Small<Greeter> {
         checks: Box::new(|_| {
             vec![Box::new(CountingCheck(EventKind::Delivered, PropertyCounts::new(&GREETS)))]
         }),
-        mutants: &[FORGETS],
+        planted_bugs: &[FORGETS],
         ..Small::of(defect)
     }
 }
@@ -174,7 +174,7 @@ fn a_planted_bug_caught_by_another_property_is_inconclusive() {
         let outcome = loaded.prepared.run(7);
         let judgement = judge(&loaded.scenario, &outcome);
         let mut tally = verdict::VerdictTally::new(&loaded.scenario);
-        tally.add(&outcome, &judgement);
+        tally.add(&judgement);
         (judgement.verdict, tally.verdict())
     };
     assert_eq!(verdicts("panic"), (Verdict::Passed, Verdict::Passed));
@@ -186,14 +186,15 @@ fn a_planted_bug_caught_by_another_property_is_inconclusive() {
 }
 
 #[test]
-fn a_panic_can_be_shrunk_and_recorded() {
+fn a_panic_can_be_reduced_and_recorded() {
     let registered = register(system(PanicsAfterRestart));
     let scenario = serde_json::from_str(&scenario_text(json!({}))).unwrap();
     let failed = registered.prepare(&scenario).ok().unwrap().run(7);
-    let shrunk = shrink_run(&*registered, &scenario, &failed, &NoMonitor).unwrap();
-    let kinds: Vec<_> = shrunk.scenario.faults.iter().map(|fault| fault.kind_name()).collect();
+    let reduced = reduce_run(&*registered, &scenario, &failed, &NoMonitor).unwrap();
+    let kinds: Vec<_> = reduced.scenario.faults.iter().map(|fault| fault.field()).collect();
     assert_eq!(kinds, ["crash"], "the partition is not needed for the panic");
-    let recording = record_failure(&*registered, &scenario, &failed, &NoMonitor).unwrap();
+    let recording =
+        record_failure(&*registered, &scenario, &failed, &NoMonitor, &NoMonitor).unwrap();
     let last = recording.lines.last().unwrap();
     assert_eq!((&*last.kind, last.process.as_deref()), ("fired", Some("n0")));
 }
@@ -228,11 +229,11 @@ fn a_process_that_sets_different_timers_is_reported() {
 
 /// Another run than the failed one would explain nothing.
 #[test]
-fn a_run_that_cannot_be_repeated_is_neither_shrunk_nor_recorded() {
+fn a_run_that_cannot_be_repeated_is_neither_reduced_nor_recorded() {
     let registered = register(system(SendsOtherValues));
     let scenario = serde_json::from_str(&scenario_text(json!({}))).unwrap();
     let (failed, _) = run(SendsOtherValues, json!({}), true);
-    let shrunk = shrink_run(&*registered, &scenario, &failed, &NoMonitor);
-    assert_eq!(shrunk.err(), Some(ShrinkError::Unrepeatable));
-    assert!(record_failure(&*registered, &scenario, &failed, &NoMonitor).is_none());
+    let reduced = reduce_run(&*registered, &scenario, &failed, &NoMonitor);
+    assert_eq!(reduced.err(), Some(ReductionError::Unrepeatable));
+    assert!(record_failure(&*registered, &scenario, &failed, &NoMonitor, &NoMonitor).is_none());
 }

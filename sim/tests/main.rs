@@ -13,3 +13,4 @@ mod service;
 mod small_system;
 mod support;
 mod toy;
+mod two_phase;

@@ -54,7 +54,7 @@ impl Machine for TestMachine {
             Behaviour::CheckPanics => cx.send(other, Vec::new()),
             Behaviour::Sends(_) | Behaviour::RecoversLate => {}
             Behaviour::CheckPanicsAtTheEnd | Behaviour::WorkloadPanics => {}
-            Behaviour::NotifiesForever => return cx.notify(Part::MAIN, ()),
+            Behaviour::NotifiesForever => return cx.notify(NodePart::MAIN, ()),
             Behaviour::Panics => panic!("panic in a step"),
             Behaviour::SendsTooMuch => {
                 for _ in 0..5000 {
@@ -62,17 +62,17 @@ impl Machine for TestMachine {
                 }
             }
             Behaviour::UsesUnknownIds => {
-                cx.send(ProcessId { node: NodeId(99), part: Part(9) }, Vec::new());
-                cx.notify(Part(7), ());
-                cx.spawn(Part(8));
-                cx.kill(Part(9));
+                cx.send(ProcessId { node: NodeId(99), part: NodePart(9) }, Vec::new());
+                cx.notify(NodePart(7), ());
+                cx.spawn(NodePart(8));
+                cx.kill(NodePart(9));
                 cx.reply(CallId(u64::MAX), ());
                 let unknown_disk =
-                    DiskPlace { volume: Volume::Shared(NodeId(77)), slot: Slot(u64::MAX) };
+                    DiskPlace { volume: Volume::Shared(NodeId(77)), slot: DiskSlot(u64::MAX) };
                 cx.write(unknown_disk, 1);
                 cx.sync(unknown_disk.volume, ());
                 cx.write_range(DiskPlace::local(255, u64::MAX), [1, 2]);
-                cx.erase(Volume::Local(3), Slot(9)..Slot(2));
+                cx.erase(Volume::Local(3), DiskSlot(9)..DiskSlot(2));
             }
         }
         cx.arm((), Window::exactly(Span::millis(100)));
@@ -248,13 +248,11 @@ impl Monitor for CancelAfter {
 fn an_endless_run_is_cancelled_within_few_events() {
     let endless = prepare(Behaviour::NotifiesForever, &[("max_events", json!(u64::MAX))]);
     let cancel_after = |limit| CancelAfter { question_count: AtomicU64::new(0), limit };
-    let Err(Cancelled { at_ns, events }) = endless.run_until(7, &cancel_after(50)) else {
-        panic!()
-    };
-    assert!(at_ns == 100_000_000 && (10_000..1_000_000).contains(&events), "{at_ns} {events}");
+    let Err(Cancelled { at, events }) = endless.run_until(7, &cancel_after(50)) else { panic!() };
+    assert!(at.0 == 100_000_000 && (10_000..1_000_000).contains(&events), "{at} {events}");
     let mut lines = 0;
     let traced = endless.trace_until(7, &mut |_| lines += 1, &cancel_after(50));
-    assert_eq!(traced, Err(Cancelled { at_ns, events }));
+    assert_eq!(traced, Err(Cancelled { at, events }));
     assert!(lines > events);
     let uncancelled = prepare(Behaviour::Sends(1), &[]);
     assert_eq!(uncancelled.run_until(7, &cancel_after(u64::MAX)).as_ref(), Ok(&uncancelled.run(7)));

@@ -8,7 +8,7 @@ use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
 use serde_json::{Value, json};
 
-const WORKER: Part = Part(1);
+const WORKER: NodePart = NodePart(1);
 
 /// A manager that replaces its worker four times a second: it kills the worker, waits for its end and spawns a new one.
 /// The worker keeps notifying the manager of its life.
@@ -23,7 +23,7 @@ impl Machine for ManagedProcess {
     type Notice = Life;
 
     fn boot((): &(), _: &DiskImage<()>, cx: &mut Context<'_, Self>) -> Self {
-        if cx.me().part == Part::MAIN {
+        if cx.me().part == NodePart::MAIN {
             cx.arm((), Window::exactly(Span::millis(250)));
             return Self::Manager { waits_for_exit: false, next_life: Life(0) };
         }
@@ -56,7 +56,7 @@ impl Machine for ManagedProcess {
             }
             (Self::Worker, _) => {
                 let life = cx.life();
-                cx.notify(Part::MAIN, life);
+                cx.notify(NodePart::MAIN, life);
                 cx.arm((), Window::exactly(Span::millis(10)));
             }
             _ => {}
@@ -71,7 +71,7 @@ fn system() -> Small<ManagedProcess> {
     Small {
         tolerated: &[],
         target_words: &["main-node", "main-process", "worker"],
-        part_of_word: |word| if word == "worker" { WORKER } else { Part::MAIN },
+        part_of_word: |word| if word == "worker" { WORKER } else { NodePart::MAIN },
         process_words: &["main-process"],
         ..Small::with_two_parts((), &["manager", "worker"])
     }

@@ -173,7 +173,7 @@ fn too_few_events_are_inconclusive_but_hide_no_failure() {
         assert_eq!(judged.verdict, verdict);
         let is_reported = judged.reasons.iter().any(|text| text.starts_with(reason));
         assert!(is_reported, "{:?}", judged.reasons);
-        tally.add(&outcome, &judged);
+        tally.add(&judged);
     }
     assert_eq!(tally.verdict(), Verdict::Failed);
 }

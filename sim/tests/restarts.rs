@@ -122,7 +122,7 @@ fn a_run_whose_claims_ended_is_inconclusive() {
     let (mut outcome, _) = run(faults.clone());
     assert_eq!(judge(&scenario(&faults), &outcome).verdict, Verdict::Passed);
     let what = "a disk returned wrong data".to_owned();
-    outcome.caveats.push(Caveat { at_ns: 1, what, ends_claims: true, kinds: Vec::new() });
+    outcome.caveats.push(Caveat { at_ns: 1, ends_claims: true, ..Caveat::note(what) });
     assert_eq!(judge(&scenario(&faults), &outcome).verdict, Verdict::Inconclusive);
 }
 

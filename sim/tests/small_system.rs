@@ -26,10 +26,10 @@ pub(crate) struct Small<M: SmallMachine> {
     pub(crate) service: Option<&'static Property>,
     pub(crate) recovers_fully: bool,
     pub(crate) parts: &'static [&'static str],
-    pub(crate) mutants: &'static [PlantedBug],
+    pub(crate) planted_bugs: &'static [PlantedBug],
     /// The words for targets, each of which means one process of the first node.
     pub(crate) target_words: &'static [&'static str],
-    pub(crate) part_of_word: fn(&str) -> Part,
+    pub(crate) part_of_word: fn(&str) -> NodePart,
     pub(crate) process_words: &'static [&'static str],
 }
 
@@ -46,16 +46,16 @@ impl<M: SmallMachine<Config: Clone + Send + Sync>> Small<M> {
             }),
             checks: Box::new(|_| Vec::new()),
             properties: Vec::new(),
-            tolerated: ChaosKind::ALL,
+            tolerated: ChaosKind::GENERAL,
             core: None,
             always_healed: NodeSet::EMPTY,
             calm_bound: Span::secs(1),
             service: None,
             recovers_fully: false,
             parts: &["main"],
-            mutants: &[],
+            planted_bugs: &[],
             target_words: &[],
-            part_of_word: |_| Part::MAIN,
+            part_of_word: |_| NodePart::MAIN,
             process_words: &[],
         }
     }
@@ -66,9 +66,9 @@ impl<M: SmallMachine<Config: Clone + Send + Sync>> Small<M> {
         let deploy = move |setup: &Setup<'_, Self>| {
             let mut processes = Vec::new();
             for node in NodeId::first(setup.scenario.cluster.nodes) {
-                for part in [Part::MAIN, Part(1)] {
+                for part in [NodePart::MAIN, NodePart(1)] {
                     let id = ProcessId { node, part };
-                    let running = part == Part::MAIN;
+                    let running = part == NodePart::MAIN;
                     processes.push(Deployed {
                         id,
                         config: config.clone(),
@@ -89,6 +89,14 @@ impl<M: SmallMachine> System for Small<M> {
     type Load = NoOptions;
     const ID: &'static str = "small";
     const ABOUT: &'static str = "a small machine of a test";
+
+    fn description(&self) -> Description<'_> {
+        Description {
+            parts: self.parts,
+            process_words: self.process_words,
+            ..Description::default()
+        }
+    }
 
     fn properties(&self) -> Vec<Property> {
         self.properties.clone()
@@ -134,20 +142,12 @@ impl<M: SmallMachine> System for Small<M> {
         self.recovers_fully.then_some(FullRecovery::within(self.calm_bound, &[]))
     }
 
-    fn parts(&self) -> &'static [&'static str] {
-        self.parts
-    }
-
     fn mutants(&self) -> &'static [PlantedBug] {
-        self.mutants
+        self.planted_bugs
     }
 
     fn target_words(&self) -> &'static [&'static str] {
         self.target_words
-    }
-
-    fn process_words(&self) -> &'static [&'static str] {
-        self.process_words
     }
 
     fn resolve(&self, word: &str, _: Option<&Value>, _: View<'_, M>) -> Vec<ProcessId> {

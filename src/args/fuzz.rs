@@ -4,6 +4,8 @@ use super::seeds::parse_range;
 use super::shard::{ShardChoice, parse_shard};
 use super::workload::WorkloadArgs;
 use super::{OutputArgs, ReductionArgs, parse_jobs};
+use crate::used_paths::UsedPaths;
+use clap::builder::NonEmptyStringValueParser;
 use clap::{ArgGroup, Args as ClapArgs};
 use interregnum_sim::campaign::{Seeds, parse_seed};
 use interregnum_sim::scenario::Duration;
@@ -34,14 +36,14 @@ pub(crate) struct FuzzArgs {
     /// refused.
     #[arg(long, default_value = "interregnum-fuzz", value_name = "DIR")]
     pub(crate) out: PathBuf,
-    /// The hash of the folders that the programs file names, such as root folders. It is no option.
+    /// The name of the campaign, such as the id of a job, for `report --campaign`. Without --seed, it also chooses the seeds.
+    #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
+    pub(crate) campaign: Option<String>,
+    /// The files that real programs use. It is no option.
     #[arg(skip)]
-    pub(crate) root_hash: Option<String>,
-    /// The folder of the programs file, if the nodes use it. It is no option.
-    #[arg(skip)]
-    pub(crate) programs_folder: Option<PathBuf>,
-    /// Continue the campaign in the --out folder. If that campaign has other scenarios, seeds or another version, a new
-    /// one starts.
+    pub(crate) used_paths: Option<UsedPaths>,
+    /// Continue the campaign in the --out folder. If that campaign has another name, other scenarios or seeds, or
+    /// other code, a new one starts.
     #[arg(long)]
     pub(crate) resume: bool,
     /// Do not retry the finding with this id, such as A2-1f2e3d4c, and count the runs that show it as inconclusive; may

@@ -25,7 +25,7 @@ use clap::{Args as ClapArgs, Parser, ValueEnum};
 use clap_complete::Shell;
 use interregnum_core::Fingerprint;
 use interregnum_reports::terminal::Verbosity;
-use interregnum_sim::campaign::shrink::Effort;
+use interregnum_sim::campaign::reduction::Effort;
 use interregnum_sim::campaign::{Seeds, parse_seed};
 use interregnum_sim::scenario::Duration;
 use seeds::parse_range;
@@ -303,7 +303,7 @@ pub(crate) struct AuditArgs {
     pub(crate) system: Option<String>,
     /// Try only this planted bug; may be given several times.
     #[arg(long = "mutant", value_name = "ID")]
-    pub(crate) mutants: Vec<String>,
+    pub(crate) planted_bugs: Vec<String>,
     /// Search every order of events instead of running seeds. Only for planted bugs that a small search can find.
     #[arg(long, conflicts_with = "seeds")]
     pub(crate) explore: bool,
@@ -405,6 +405,9 @@ pub(crate) struct ReportArgs {
     /// Begin the report of `run` with the changes since the results in this folder.
     #[arg(long, value_name = "DIR")]
     pub(crate) baseline: Option<PathBuf>,
+    /// Leave out the shards to which `fuzz --campaign` has not given this name. They count as missing.
+    #[arg(long, value_name = "NAME", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    pub(crate) campaign: Option<String>,
     /// Leave out the shards of a campaign that last ran longer ago than this, such as 12h. They count as missing.
     #[arg(long, value_name = "TIME")]
     pub(crate) max_age: Option<Duration>,

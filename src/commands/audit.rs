@@ -11,14 +11,16 @@ use crate::progress::RunProgress;
 use crate::signals::is_interrupted;
 use interregnum_reports::audit::{AuditResults, AuditedBug};
 use interregnum_reports::diagnostic::format_problems;
-use interregnum_reports::failure::Investigation;
+use interregnum_reports::failure::InvestigatedFailure;
 use interregnum_reports::{documents, github, junit, terminal};
 use interregnum_sim::campaign::audit::{
     BugTrial, CatchResult, PrepareBugError, PreparedBug, try_planted_bug,
 };
+use interregnum_sim::campaign::cause::{Cause, find_cause};
+use interregnum_sim::campaign::file_names::plain_name;
+use interregnum_sim::campaign::investigation::Investigation;
 use interregnum_sim::campaign::{Seeds, SimulatorFailure};
 use interregnum_sim::check::{BugExemption, PlantedBug};
-use interregnum_sim::internal::{Cause, find_cause, plain_name};
 use interregnum_sim::outcome::Outcome;
 use interregnum_sim::outcome::verdict::Verdict;
 use interregnum_sim::registry::{AnySystem, LoadedScenario, load_scenario};
@@ -136,11 +138,12 @@ fn choose_bugs<'p>(
         system.mutants().iter().map(|bug| bug.id).chain(exempt).collect::<Vec<_>>()
     };
     let known: Vec<_> = systems.iter().flat_map(ids).collect();
-    if let Some(id) = args.mutants.iter().find(|id| !known.contains(&id.as_str())) {
+    if let Some(id) = args.planted_bugs.iter().find(|id| !known.contains(&id.as_str())) {
         return Err(unknown_name_error("planted bug", id, &known));
     }
-    let is_chosen_bug =
-        |id: &str| args.mutants.is_empty() || args.mutants.iter().any(|chosen| chosen == id);
+    let is_chosen_bug = |id: &str| {
+        args.planted_bugs.is_empty() || args.planted_bugs.iter().any(|chosen| chosen == id)
+    };
     let mut candidates = Vec::new();
     let mut exempt = Vec::new();
     let mut has_invalid = false;
@@ -248,7 +251,8 @@ impl AuditSession<'_> {
             system,
             &bug.planted.scenario,
             failed,
-            (effort, &self.progress),
+            effort,
+            &self.progress,
             &self.progress,
         )? {
             None => trial.catch = CatchResult::Inconclusive,
@@ -258,7 +262,7 @@ impl AuditSession<'_> {
                 let note = format!(
                     "{}: the reduced run also fails without this planted bug, so the system or a check has a true bug; \
                      to see it, add --out, and remove `mutant` from the reduced scenario",
-                    bug.mutant.id
+                    bug.planted_bug.id
                 );
                 self.progress.line.suspend(|| self.io.print_note_line(&note));
             }
@@ -281,11 +285,10 @@ impl AuditSession<'_> {
         investigation.effort = self.args.reduction.effort;
         investigation.records = true;
         investigation.explains_original = true;
-        let mut failure = investigation.investigate(run);
-        let name = plain_name(bug.mutant.id) + suffix;
-        self.progress
-            .line
-            .suspend(|| store.store(&mut failure, (&loaded.scenario, &name), self.io));
+        let examination = investigation.investigate(&run.to_investigate(system));
+        let mut failure = InvestigatedFailure::new(examination, run);
+        let name = plain_name(bug.planted_bug.id) + suffix;
+        self.progress.line.suspend(|| store.store(&mut failure, &loaded.scenario, &name, self.io));
         audited.reduced = run.reduction.as_ref().map(|reduction| reduction.file.clone());
     }
 
@@ -309,12 +312,12 @@ impl AuditSession<'_> {
         let Self { args, progress, regressions, io, .. } = self;
         progress.line.clear();
         let json = audit.document().unwrap_or_default();
-        // `regressions` holds the lock of the folder, so it must live until the report is written.
-        let stored = regressions.as_ref().map_or(&[][..], |regressions| &regressions.stored_files);
         let page = args.out.as_deref().map(|out| {
             let documents = documents::of_audit(audit);
-            report_folder::write_report(out, ("audit.json", &json), documents, stored, io)
+            report_folder::write_report(out, "audit.json", &json, documents, io)
         });
+        // It holds the lock of the folder.
+        drop(regressions);
         if !args.output.quiet
             && let Some(Ok(page)) = &page
         {

@@ -4,23 +4,22 @@ use super::start_threads;
 use crate::Program;
 use crate::args::{CompareArgs, Format, SettingValues};
 use crate::exit::{CliResult, Exit};
-use crate::files::create_folder;
 use crate::input;
 use crate::io::Io;
-use crate::output::report_folder::{FileEntry, add_files, main_page};
+use crate::output::report_folder::{claim_folder, store_failure, write_report};
 use crate::signals::{catch_interrupts, is_interrupted};
 use interregnum_core::Span;
+use interregnum_reports::compare::ComparisonDetails;
 use interregnum_reports::compare::{ComparisonResults, ComparisonRow, FailureReport};
 use interregnum_reports::doubts::InconclusiveRuns;
-use interregnum_reports::internal::{ComparisonDetails, Distributions, Sample};
 use interregnum_reports::shell_quoted;
 use interregnum_reports::terminal::TerminalStyle;
+use interregnum_reports::{Distributions, Sample};
 use interregnum_sim::campaign::Seeds;
 use interregnum_sim::campaign::compare::{
     ComparedSystem, Comparison, Measurements, SettingEvaluation, UnfitSystem,
 };
 use interregnum_sim::outcome::Outcome;
-use interregnum_sim::outcome::stored_text::needs_whole_object;
 use interregnum_sim::outcome::verdict::Judgement;
 use interregnum_sim::registry::{LoadedScenario, load_scenario};
 use interregnum_sim::scenario::{
@@ -37,27 +36,29 @@ const SEEDS_PER_BATCH: u64 = 64;
 /// Runs every system with every seed, prints the comparison, and writes the report if `--out` is given.
 pub(crate) fn compare(program: &Program, args: &CompareArgs, io: &mut Io) -> CliResult {
     let scenarios = input::load_scenarios(program, &args.paths, false, io)?;
-    args.out.as_deref().map(create_folder).transpose()?;
+    let _lock = args.out.as_deref().map(claim_folder).transpose()?;
     if io.handles_signals() {
         catch_interrupts();
     }
     let (compared, details) = run_comparison(program, args, &scenarios, io)?;
-    let mut written = Vec::new();
+    let json = format!("{:#}\n", details.json(&compared));
     if let Some(out) = &args.out {
-        match add_files(out, &details.files(&compared), io) {
-            Ok(entries) => {
-                io.print_report_path(&main_page(out, &entries));
-                written = entries;
+        for failure in compared.failures() {
+            if let Err(error) = store_failure(out, &failure.file, io) {
+                io.fail(Exit::Usage, &error);
             }
+        }
+        match write_report(out, "compare.json", &json, Ok(vec![details.page(&compared)]), io) {
+            Ok(page) => io.print_report_path(&page),
             Err(error) => io.fail(Exit::Usage, &error),
         }
     }
     match args.format {
         Format::Human => {
             io.print(&details.text(io.style(), &compared));
-            io.print(&describe_failures(program, args, &compared, &written, io.style()));
+            io.print(&describe_failures(program, args, &compared, io.style()));
         }
-        Format::Json => io.print(&format!("{:#}\n", details.json(&compared))),
+        Format::Json => io.print(&json),
     }
     if compared.interrupted {
         io.fail(Exit::INTERRUPTED, "interrupted; the results cover only the seeds that were run");
@@ -65,7 +66,7 @@ pub(crate) fn compare(program: &Program, args: &CompareArgs, io: &mut Io) -> Cli
     for doubt in &details.doubts {
         io.print_error(&format!("inconclusive: {doubt}"));
     }
-    Ok(Exit::of_verdict(Some(compared.verdict_with(&details.doubts))))
+    Ok(Exit::of_verdict(Some(compared.verdict(&details.doubts))))
 }
 
 /// A row of the comparison.
@@ -132,7 +133,7 @@ fn has_same_system(one: &Scenario, other: &Scenario) -> bool {
         && one.mutant == other.mutant
         && one.settings == other.settings
         && json!(one.node_settings) == json!(other.node_settings)
-        && one.workload_in_file() == other.workload_in_file()
+        && one.workload.clone() == other.workload.clone()
 }
 
 fn is_same_cluster(one: &Cluster, other: &Cluster) -> bool {
@@ -142,7 +143,7 @@ fn is_same_cluster(one: &Cluster, other: &Cluster) -> bool {
 /// Returns all that the first file sets for the others.
 fn conditions_of(scenario: &Scenario) -> Value {
     let Scenario { cluster, network, disks, clocks, faults, chaos, duration, .. } = scenario;
-    json!([cluster, network, disks, clocks, faults, chaos, duration, scenario.repetitions()])
+    json!([cluster, network, disks, clocks, faults, chaos, duration])
 }
 
 /// Decides if the first file sets the cluster, the network and the faults for all. It cannot if the files differ in nothing else.
@@ -279,7 +280,8 @@ fn unfit_message(
 
 fn wrong_value(over: &SettingValues, value: &str, mistakes: &[Mistake]) -> String {
     // A setting that is an object must be given completely.
-    let incomplete = mistakes.iter().find(|mistake| needs_whole_object(mistake));
+    let incomplete =
+        mistakes.iter().find(|mistake| over.field.starts_with(&format!("{}.", mistake.path)));
     let hint = incomplete.map_or(String::new(), |Mistake { path, .. }| {
         format!("; give the whole object, as in --over '{path}={{\"NAME\":VALUE,...}},...'")
     });
@@ -311,7 +313,7 @@ fn run_rows(comparison: &Comparison<'_>, seed: u64) -> Result<Vec<RowResult>, Un
             if outcome.is_failed() { Vec::new() } else { outcome.idle_faults.clone() };
         shown.push((Sample::of(outcome), idle_faults));
     };
-    let judged = comparison.run_and_show(seed, &mut show)?;
+    let judged = comparison.run(seed, &mut show)?;
     let mut results = Vec::new();
     for ((measured, judgement), (sample, idle_faults)) in judged.into_iter().zip(shown) {
         results.push(RowResult { measured, judgement, sample, idle_faults });
@@ -354,20 +356,18 @@ fn run_all(seeds: Seeds, comparison: &Comparison<'_>) -> Result<Sums, UnfitSyste
     Ok(sums)
 }
 
-/// Describes the failed runs, each with the command line that repeats it. `written` begins with their scenarios.
+/// Describes the failed runs, each with the command line that repeats it.
 fn describe_failures(
     program: &Program,
     args: &CompareArgs,
     compared: &ComparisonResults,
-    written: &[FileEntry],
     style: TerminalStyle,
 ) -> String {
     let mut text = String::new();
-    for (index, FailureReport { row, seed, why, .. }) in compared.failures().into_iter().enumerate()
-    {
+    for FailureReport { row, seed, why, file } in compared.failures() {
         text +=
             &format!("\n{}, seed {seed:#x}: {}\n", style.printable(&row), style.printable(&why));
-        if let (Some(out), Some(file)) = (&args.out, written.get(index)) {
+        if let Some(out) = &args.out {
             text += &format!("{} run {}\n", program.command, shell_quoted(&out.join(&file.path)));
         }
     }

@@ -7,8 +7,9 @@ use crate::exit::{CliError, CliResult, Exit};
 use crate::files::create_folder;
 use crate::input;
 use crate::io::Io;
+use crate::output::lock::lock_folder;
 use crate::output::regression_store::{short_hash, shorten_name};
-use crate::output::report_folder::add_files;
+use crate::output::report_folder::store_failure;
 use crate::progress::StatusLine;
 use crate::signals::is_interrupted;
 use clap::ValueEnum;
@@ -110,6 +111,22 @@ fn memory_bytes(field: &str) -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let kibibytes = status.lines().find_map(|line| line.strip_prefix(field))?;
     kibibytes.trim().strip_suffix(" kB")?.parse::<u64>().ok().map(|kibibytes| kibibytes << 10)
+}
+
+/// Returns the bytes that a search may use: those of `--memory`, but at most a third of what `ulimit -v` allows. The rest is for
+/// the code, the stacks and the reserves of the allocator, which would abort the process at that limit.
+fn memory_limit(args: &ExploreArgs, io: &mut Io) -> u64 {
+    #[cfg(unix)]
+    if let Some(allowed) = rustix::process::getrlimit(rustix::process::Resource::As).current
+        && allowed / 3 < args.memory << 20
+    {
+        let mib = (allowed / 3) >> 20;
+        io.print_note_line(&format!(
+            "because of `ulimit -v`, the search may use only {mib} MiB of memory"
+        ));
+        return mib << 20;
+    }
+    args.memory << 20
 }
 
 /// Searches every scenario that has an `explore` block.
@@ -220,12 +237,13 @@ fn search_one(
         pool.broadcast(|_| mimalloc::collect(true));
         mimalloc::collect(true);
     }
+    let memory_bytes = memory_limit(args, io);
     let monitor = SearchMonitor::new(io, path, args.quiet, args.states);
     let result = loaded.prepared.explore(SearchOptions {
         explore: &bounds,
         deep: args.deep,
         decisions: false,
-        memory_bytes: args.memory << 20,
+        memory_bytes,
         pool,
         watch: &monitor,
     });
@@ -323,11 +341,8 @@ fn reproduce_command(
     let hash = short_hash(&history);
     let text = to_formatted_json(&history);
     let file = ReportFile { path: format!("{HISTORIES_FOLDER}/{name}-{hash}.json"), text };
-    match add_files(out, &[file], io) {
-        Ok(entries) => {
-            let stored_path = shell_quoted(&out.join(&entries[0].path));
-            format!("{} replay {stored_path} --seed 0", program.command)
-        }
+    match lock_folder(out).and_then(|_lock| store_failure(out, &file, io)) {
+        Ok(path) => format!("{} replay {} --seed 0", program.command, shell_quoted(&path)),
         Err(error) => {
             io.fail(Exit::Usage, &error);
             command

@@ -19,6 +19,7 @@ use crate::args::Subcommand;
 use crate::exit::CliResult;
 use crate::files::without_error_number;
 use crate::io::Io;
+use crate::output::report_folder::{is_campaign, withdraw_report};
 use rayon::{ThreadPool, ThreadPoolBuilder};
 
 /// Runs a subcommand.
@@ -33,11 +34,30 @@ pub(crate) fn run(program: &Program, command: &Subcommand, io: &mut Io) -> CliRe
         Subcommand::Live(args) => live::live(program, args, io),
         Subcommand::Serve(args) => live::serve(program, args, io),
         Subcommand::Judge(args) => live::judge(program, args, io),
-        Subcommand::Report(args) => report::report(program, args, io),
+        Subcommand::Report(args) => report::report(args, io),
         Subcommand::Scenario(command) => scenario::scenario(program, command, io),
         Subcommand::New(args) => new::create_project(program, args, io),
         Subcommand::Completions { shell } => manual::print_completions(program, *shell, io),
         Subcommand::Man { out } => manual::print_manual(program, out.as_deref(), io),
+    }
+}
+
+/// Withdraws the report that a subcommand will replace. This comes before its input is read, because that may fail too.
+pub(crate) fn withdraw_earlier_report(command: &Subcommand, io: &mut Io) -> Result<(), String> {
+    let (out, is_for_campaign) = match command {
+        Subcommand::Run(args) => (args.out.as_ref(), false),
+        Subcommand::Audit(args) if !args.explore => (args.out.as_ref(), false),
+        Subcommand::Compare(args) => (args.out.as_ref(), false),
+        Subcommand::Judge(args) => (args.out.as_ref(), false),
+        Subcommand::Fuzz(args) => (Some(&args.out), true),
+        Subcommand::Report(args) => return report::withdraw_earlier_documents(args, io),
+        _ => return Ok(()),
+    };
+    match out {
+        Some(out) if is_for_campaign && is_campaign(out) => fuzz::withdraw_campaign(out, io),
+        Some(out) if !is_for_campaign && !is_campaign(out) => withdraw_report(out, io),
+        // The subcommand refuses a folder of the other kind.
+        _ => Ok(()),
     }
 }
 

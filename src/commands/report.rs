@@ -1,18 +1,20 @@
 //! `interregnum report`: writes the documents of a report again, from its JSON file.
 
-use super::fuzz::merge;
-use crate::Program;
+use super::fuzz::{is_merged_report, merge, withdraw_campaign};
 use crate::args::ReportArgs;
 use crate::exit::{CliResult, Exit};
-use crate::files::{plain_io_error, write_error};
+use crate::files::{hash_of, plain_io_error, write_error};
 use crate::io::Io;
+use crate::output::lock::lock_folder;
 use crate::output::report_folder::{
-    self, FileEntry, RESULT_FILES, hash_of, is_campaign, is_report,
+    self, JOURNAL_FILE, RESULT_FILES, RUN_RESULTS, is_campaign, is_report, last_results,
 };
-use interregnum_reports::internal::{Baseline, documents_since};
+use interregnum_reports::Baseline;
+use interregnum_reports::documents;
+use interregnum_reports::documents::ReportFile;
+use interregnum_reports::format_count;
 use interregnum_reports::stored::{self, StoredResults};
 use interregnum_reports::terminal::TerminalStyle;
-use interregnum_reports::{documents, format_count};
 use std::collections::BTreeMap;
 use std::fs;
 use std::io;
@@ -25,16 +27,16 @@ const REWRITABLE_RESULTS: [&str; 2] = ["results.json", "audit.json"];
 const MAX_RESULTS_BYTES: u64 = 4 << 30;
 
 /// Writes the documents of stored results again.
-pub(crate) fn report(program: &Program, args: &ReportArgs, io: &mut Io) -> CliResult {
+pub(crate) fn report(args: &ReportArgs, io: &mut Io) -> CliResult {
     const NO_BASELINE: &str = "--baseline compares only the results of `run`; leave it out";
-    if args.paths.iter().any(|path| is_campaign(path)) {
+    if args.paths.iter().any(|path| is_campaign(path) || path.join(JOURNAL_FILE).is_file()) {
         if args.baseline.is_some() {
             return Err(NO_BASELINE.into());
         }
-        return merge(program, args, io);
+        return merge(args, io);
     }
-    if args.max_age.is_some() {
-        return Err("--max-age is for the shards of a campaign, but no folder has one".into());
+    if args.max_age.is_some() || args.campaign.is_some() {
+        return Err("--campaign and --max-age are for campaigns, but no folder has one".into());
     }
     let [path] = args.paths.as_slice() else {
         return Err("only shards of one campaign can be merged; name one report at a time".into());
@@ -45,7 +47,7 @@ pub(crate) fn report(program: &Program, args: &ReportArgs, io: &mut Io) -> CliRe
         StoredResults::Run(stored) => {
             let results = stored.command_results();
             let baseline = args.baseline.as_deref().map(read_baseline);
-            let files = documents_since(&results, baseline.as_ref(), &stored.of);
+            let files = documents::of_run(&results, baseline.as_ref(), &stored.of);
             (files, results.verdict(), results.error.is_some())
         }
         StoredResults::Audit(_) if args.baseline.is_some() => return Err(NO_BASELINE.into()),
@@ -54,7 +56,7 @@ pub(crate) fn report(program: &Program, args: &ReportArgs, io: &mut Io) -> CliRe
         }
     };
     let folder = args.out.as_deref().unwrap_or_else(|| path.parent().unwrap_or(Path::new("")));
-    let _lock = report_folder::lock_folder(folder)?;
+    let _lock = lock_folder(folder)?;
     if let Some(other_results) = find_other_results(folder, &path) {
         let other_results = other_results.display();
         let path = path.display();
@@ -64,8 +66,8 @@ pub(crate) fn report(program: &Program, args: &ReportArgs, io: &mut Io) -> CliRe
         ).into());
     }
     let files = files.map_err(|error| write_error(folder, &error))?;
-    let written = report_folder::replace_report(folder, None, &files, &[], io)?;
-    io.print(&list_documents(folder, &written, io.style()));
+    report_folder::replace_report(folder, None, &files, io)?;
+    io.print(&list_documents(folder, &files, io.style()));
     io.flush();
     let exit = if has_error { Exit::Internal } else { Exit::of_verdict(verdict) };
     let verdict = verdict.map_or("nothing ran".to_owned(), |verdict| verdict.to_string());
@@ -80,13 +82,31 @@ pub(crate) fn report(program: &Program, args: &ReportArgs, io: &mut Io) -> CliRe
     Ok(Exit::Passed)
 }
 
+/// Withdraws what an earlier `report` has written into a separate folder of `--out`. A folder with results or runs of its own stays.
+pub(super) fn withdraw_earlier_documents(args: &ReportArgs, io: &mut Io) -> Result<(), String> {
+    let Some(out) = args.out.as_ref().filter(|out| !args.paths.contains(out)) else {
+        return Ok(());
+    };
+    if is_merged_report(out) {
+        withdraw_campaign(out, io)
+    } else if is_campaign(out) || RESULT_FILES.iter().any(|name| out.join(name).exists()) {
+        Ok(())
+    } else {
+        report_folder::withdraw_report(out, io)
+    }
+}
+
 fn read_results(file: &Path) -> Result<StoredResults, String> {
     stored::read(|| fs::File::open(file)).map_err(|reason| format!("{}: {reason}", file.display()))
 }
 
 /// Reads the results for `--baseline`. The first job of a pipeline has none, so that is no error.
 pub(super) fn read_baseline(path: &Path) -> Baseline {
-    let scenarios = match find_results(path).and_then(|file| read_results(&file)) {
+    // The folder may be that of `--out`, whose report this command has withdrawn.
+    let usual_path = if path.is_dir() { path.join(RUN_RESULTS) } else { path.to_owned() };
+    let file = find_results(path)
+        .or_else(|error| last_results(&usual_path).filter(|it| it.is_file()).ok_or(error));
+    let scenarios = match file.and_then(|file| read_results(&file)) {
         Ok(StoredResults::Run(stored)) => Ok(stored.scenarios),
         Ok(StoredResults::Audit(_)) => {
             Err(format!("{} has the results of `audit`, and not those of `run`", path.display()))
@@ -97,7 +117,7 @@ pub(super) fn read_baseline(path: &Path) -> Baseline {
 }
 
 /// Lists the documents on all runs, the page last. Before them stand the subfolders with the number of their files.
-fn list_documents(folder: &Path, files: &[FileEntry], style: TerminalStyle) -> String {
+fn list_documents(folder: &Path, files: &[ReportFile], style: TerminalStyle) -> String {
     let shown = |name: &str| style.printable(&folder.join(name).display().to_string());
     let mut file_counts = BTreeMap::<&str, u64>::new();
     let mut documents = Vec::new();
@@ -148,6 +168,9 @@ fn find_results(path: &Path) -> Result<PathBuf, String> {
                 let audit = audit.display();
                 Err(format!("{name}: both {results} and {audit} exist; name one of them"))
             }
+            (None, _) if last_results(&path.join(RUN_RESULTS)).is_some() => Err(format!(
+                "{name}: the last command in this folder has not ended, so there are no results"
+            )),
             (None, _) => Err(format!(
                 "{name}: there is no results.json or audit.json; `run --out` and `audit --out` write them"
             )),

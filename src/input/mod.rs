@@ -17,7 +17,6 @@ use interregnum_sim::scenario::LocatedMistake;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
-use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -31,9 +30,6 @@ const EXPECTED_PATH: &str =
 
 /// The hint after a folder that cannot be read.
 const UNREADABLE_FOLDER: &str = "name the files themselves, or make the whole folder readable";
-
-/// The beginnings of the names of files and folders whose programs allow a comma at the end of a list.
-const LENIENT_NAMES: [&str; 4] = ["tsconfig", "jsconfig", ".vscode", ".devcontainer"];
 
 /// The most names in the note about skipped files.
 const MAX_SKIPPED_NAMES: usize = 3;
@@ -146,7 +142,7 @@ fn is_of_other_program(path: &Path) -> bool {
         return fields.are_absent();
     }
     let Ok(bytes) = read_up_to(path, MAX_FILE_BYTES as u64) else { return false };
-    let text = without_extensions(path, &String::from_utf8_lossy(&bytes));
+    let text = as_strict_json(&bytes);
     if let Ok(fields) = serde_json::from_str::<ScenarioFields>(&text) {
         return fields.are_absent();
     }
@@ -156,21 +152,12 @@ fn is_of_other_program(path: &Path) -> bool {
     is_json && !text.contains("\"system\"") && !text.contains("\"version\"")
 }
 
-/// Removes what editors and compilers allow beyond JSON: a byte order mark, comments and commas at the end of a list.
-/// Such commas stay in a file without comments, as a mistake, unless its path is known for them.
-fn without_extensions(path: &Path, text: &str) -> String {
-    let text = text.trim_start_matches('\u{feff}');
-    let mut stripped = text.to_owned();
-    let is_stripped = json_strip_comments::strip(&mut stripped).is_ok();
-    let has_comments = stripped.matches('/').count() < text.matches('/').count();
-    let is_known = |part: &OsStr| {
-        LENIENT_NAMES.iter().any(|name| part.as_encoded_bytes().starts_with(name.as_bytes()))
-    };
-    if is_stripped && (has_comments || path.iter().any(is_known)) {
-        stripped
-    } else {
-        text.to_owned()
-    }
+/// Returns the text of a file without what editors allow beyond JSON: comments, and commas at the end of a list.
+fn as_strict_json(file: &[u8]) -> String {
+    let mut text = encoding_rs::UTF_8.decode(file).0.into_owned();
+    // The parser of the caller notices a text that is no JSON.
+    let _ = json_strip_comments::strip(&mut text);
+    text
 }
 
 /// Names the files in folders that were skipped because they are no scenarios.
@@ -274,8 +261,7 @@ pub(crate) fn load_scenario(program: &Program, path: &Path, io: &mut Io) -> Opti
 
 /// Returns advice if the mistake is in the command line, so that a list of the file's mistakes would mislead.
 fn misuse_of_programs(program: &Program, file: &[u8]) -> Option<&'static str> {
-    let without_comments = json_strip_comments::StripComments::new(file);
-    let fields: Value = serde_json::from_reader(without_comments).ok()?;
+    let fields: Value = serde_json::from_str(&as_strict_json(file)).ok()?;
     if fields["system"] == PROGRAMS_SYSTEM && program.registry.find(PROGRAMS_SYSTEM).is_none() {
         Some("this scenario is for real programs; add `--programs FILE` to name them")
     } else if fields["system"].is_null() && fields["servers"].is_array() {

@@ -11,7 +11,8 @@ use std::path::Path;
 mod available {
     use super::*;
     use crate::files::path_error;
-    use crate::output::report_folder::{LIST_FILE, is_campaign, is_report};
+    use crate::output::file_list::LIST_FILE;
+    use crate::output::report_folder::{is_campaign, is_report};
     use crate::version::{FileHash, Subject};
     use crate::workload::{NO_WORKLOAD, lacks_client};
     use interregnum_core::Fingerprint;
@@ -21,7 +22,7 @@ mod available {
     use std::path::PathBuf;
 
     /// Returns the program whose only system runs the programs in this file, and the workload that follows from the
-    /// file. Tells a campaign the hash of its folders. Mistakes in the file are printed.
+    /// file. Lets a campaign watch the files that they use. Mistakes in the file are printed.
     pub(crate) fn program_with_programs(
         program: &Program,
         path: &Path,
@@ -45,10 +46,7 @@ mod available {
             }
         };
         if let Subcommand::Fuzz(args) = command {
-            args.root_hash = programs.hash_folders().map(|hash| hash.to_string());
-            let text = String::from_utf8_lossy(&bytes);
-            let uses_here = text.contains("{here}") || text.contains("/here");
-            args.programs_folder = uses_here.then(|| here.to_owned());
+            args.used_paths = Some(programs.watch_files());
         }
         let subject = subject_of(&programs);
         let mut workload = programs.workload().map(str::to_owned);

@@ -1,7 +1,7 @@
 //! The folders with the logs and files of real programs. Like a file of a report, a folder that was changed is kept.
 
-use super::report_folder::{LIST_FILE, NEW_MARK, hash_of};
-use crate::files::write_error;
+use super::file_list::LIST_FILE;
+use crate::files::{hash_of, write_error};
 use interregnum_core::Fingerprint;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -21,7 +21,7 @@ pub(crate) fn replace_folder(
 /// Returns this folder, or another name if it was changed since it was sealed.
 pub(crate) fn replaceable(mut folder: PathBuf) -> PathBuf {
     while stored_list(&folder).is_some_and(|list| list != list_of(&folder)) {
-        folder.as_mut_os_string().push(NEW_MARK);
+        folder.as_mut_os_string().push(".new");
     }
     folder
 }
@@ -29,20 +29,6 @@ pub(crate) fn replaceable(mut folder: PathBuf) -> PathBuf {
 /// Notes the content of a folder, so that later changes are noticed.
 pub(crate) fn seal(folder: &Path) -> Result<(), String> {
     fs::write(folder.join(LIST_FILE), list_of(folder)).map_err(|error| write_error(folder, &error))
-}
-
-/// Removes a folder if it is as it was sealed, and then its parent if that is empty.
-pub(super) fn remove_if_unchanged(parent: &Path, name: &str) -> io::Result<()> {
-    let folder = parent.join(name);
-    // A link leads out of the report.
-    if parent.is_symlink() || folder.is_symlink() {
-        return Ok(());
-    }
-    if stored_list(&folder).is_some_and(|list| list == list_of(&folder)) {
-        fs::remove_dir_all(&folder)?;
-        drop(fs::remove_dir(parent));
-    }
-    Ok(())
 }
 
 fn stored_list(folder: &Path) -> Option<String> {
@@ -90,26 +76,5 @@ mod tests {
         fs::write(&log, "mine").unwrap();
         assert_eq!(save("third"), report.path().join("nodes.new"));
         assert_eq!(fs::read_to_string(log).unwrap(), "mine");
-    }
-
-    #[test]
-    fn only_unchanged_folders_are_removed() {
-        let nodes = tempfile::tempdir().unwrap();
-        let log = |name: &str| nodes.path().join(name).join("log.txt");
-        for name in ["old", "needed", "edited", "foreign"] {
-            fs::create_dir(nodes.path().join(name)).unwrap();
-            fs::write(log(name), "ready").unwrap();
-        }
-        for name in ["old", "needed", "edited"] {
-            seal(&nodes.path().join(name)).unwrap();
-        }
-        fs::write(log("edited"), "mine").unwrap();
-        for name in ["old", "edited", "foreign"] {
-            remove_if_unchanged(nodes.path(), name).unwrap();
-        }
-        assert!(!nodes.path().join("old").exists());
-        for name in ["needed", "edited", "foreign"] {
-            assert!(log(name).exists(), "{name}");
-        }
     }
 }

@@ -1,11 +1,12 @@
 //! The results of `run` and `judge`: on standard output, in a folder, or both.
 
 use super::github_summary;
-use super::report_folder::{self, FileEntry};
+use super::report_folder::{self, RUN_RESULTS};
 use crate::args::ResultFormat;
 use crate::files::{temporary_file, write_error};
 use crate::io::Io;
-use interregnum_reports::internal::{Baseline, documents_since, summary_since};
+use interregnum_reports::Baseline;
+use interregnum_reports::documents;
 use interregnum_reports::json::{CommandResults, RunDocument};
 use interregnum_reports::{RunRecord, github, junit};
 use std::fs::File;
@@ -43,18 +44,16 @@ impl PendingReport {
         results: &CommandResults<'_>,
         baseline: Option<&Baseline>,
         version: &str,
-        stored: &[FileEntry],
         io: &mut Io,
     ) -> Result<PathBuf, String> {
-        const FILE_NAME: &str = "results.json";
-        let path = self.folder.join(FILE_NAME);
+        let path = self.folder.join(RUN_RESULTS);
         let with_path = |error: io::Error| write_error(&path, &error);
         let file = self.results.end(results).map_err(with_path)?.into_inner();
         let file = file.map_err(|error| with_path(error.into_error()))?;
-        let documents = documents_since(results, baseline, version).map_err(with_path)?;
-        let file = Some((file, FILE_NAME));
-        let written = report_folder::replace_report(&self.folder, file, &documents, stored, io)?;
-        Ok(report_folder::main_page(&self.folder, &written))
+        let documents = documents::of_run(results, baseline, version).map_err(with_path)?;
+        let file = Some((file, RUN_RESULTS));
+        report_folder::replace_report(&self.folder, file, &documents, io)?;
+        Ok(report_folder::main_page(&self.folder))
     }
 }
 
@@ -80,7 +79,7 @@ impl<'io> ResultOutput<'io> {
         out: Option<&Path>,
         version: &'io str,
     ) -> Result<Self, String> {
-        let lock = out.map(report_folder::lock_folder).transpose()?;
+        let lock = out.map(report_folder::claim_folder).transpose()?;
         Ok(Self { _lock: lock, ..Self::begin_in_locked_folder(io, format, out, version)? })
     }
 
@@ -135,26 +134,17 @@ impl<'io> ResultOutput<'io> {
     }
 
     /// Writes the report as it is so far, and returns the path of its page. An error is left to the final report.
-    pub(crate) fn write_draft(
-        &mut self,
-        results: &CommandResults<'_>,
-        stored: &[FileEntry],
-    ) -> Option<PathBuf> {
+    pub(crate) fn write_draft(&mut self, results: &CommandResults<'_>) -> Option<PathBuf> {
         self.folder
             .as_mut()?
             .copy()
             .ok()?
-            .end(results, self.baseline.as_ref(), self.version, stored, self.io)
+            .end(results, self.baseline.as_ref(), self.version, self.io)
             .ok()
     }
 
-    /// Completes all documents. `stored` lists the files that were already written to the folder. Returns the path of
-    /// the folder's page.
-    pub(crate) fn end(
-        &mut self,
-        results: &CommandResults<'_>,
-        stored: &[FileEntry],
-    ) -> Option<PathBuf> {
+    /// Completes all documents. Returns the path of the folder's page.
+    pub(crate) fn end(&mut self, results: &CommandResults<'_>) -> Option<PathBuf> {
         match self.format {
             ResultFormat::Human => {}
             ResultFormat::Json => {
@@ -165,14 +155,13 @@ impl<'io> ResultOutput<'io> {
             }
             ResultFormat::Github => {
                 let summary = |max_bytes| {
-                    summary_since(results, self.baseline.as_ref(), self.version, max_bytes)
+                    github::summary(results, self.baseline.as_ref(), self.version, max_bytes)
                 };
                 let heading = github::heading("run", results.verdict(), results.error.is_some());
                 github_summary::publish(self.io, &heading, summary, &github::annotations(results));
             }
         }
-        let page =
-            self.folder.take()?.end(results, self.baseline.as_ref(), self.version, stored, self.io);
+        let page = self.folder.take()?.end(results, self.baseline.as_ref(), self.version, self.io);
         page.map_err(|error| self.output_error = Some(error)).ok()
     }
 }

@@ -5,8 +5,8 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGXFSZ};
 use signal_hook::iterator::SignalsInfo;
 use signal_hook::iterator::exfiltrator::WithOrigin;
 use signal_hook::low_level::emulate_default_handler;
-use std::sync::Once;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Once};
 use std::time::{Duration, Instant};
 
 /// Set by the first signal that ends the command.
@@ -23,19 +23,23 @@ pub(crate) fn is_interrupted() -> bool {
     IS_INTERRUPTED.load(Ordering::Relaxed)
 }
 
+/// Lets a write beyond the limit of `ulimit -f` fail like one to a full disk. By default, SIGXFSZ would end the process.
+pub(crate) fn survive_file_limit() {
+    _ = signal_hook::flag::register(SIGXFSZ, Arc::default());
+}
+
 /// Starts to handle signals, unless an earlier call has done so. The first Ctrl-C, SIGTERM or SIGHUP ends the current
-/// runs and keeps their results. A later one ends the command at once. SIGXFSZ (a file over the limit of `ulimit -f`)
-/// no longer ends the process: the write fails instead.
+/// runs and keeps their results. A later one ends the command at once.
 pub(crate) fn catch_interrupts() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
         let hangup = handles_hangups().then_some(SIGHUP);
         // Without the handler, a signal just ends the process at once.
-        let handled = [SIGINT, SIGTERM, SIGXFSZ].into_iter().chain(hangup);
+        let handled = [SIGINT, SIGTERM].into_iter().chain(hangup);
         let Ok(mut signals) = SignalsInfo::<WithOrigin>::new(handled) else { return };
         std::thread::spawn(move || {
             let mut first_signal_at = None;
-            for origin in signals.forever().filter(|origin| origin.signal != SIGXFSZ) {
+            for origin in signals.forever() {
                 // No process sends the signal of Ctrl-C: it comes from the terminal.
                 if origin.signal == SIGINT && origin.process.is_none() {
                     IS_CTRL_C.store(true, Ordering::Relaxed);

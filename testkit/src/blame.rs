@@ -1,4 +1,4 @@
-//! Collects the nodes that the closure of a property finds at fault. A released closure returns only a `bool`, so they travel
+//! Collects the nodes that the closure of a property finds at fault. The closure returns only a `bool`, so they travel
 //! beside its result.
 
 use interregnum_core::{NodeId, NodeSet};

@@ -1,6 +1,6 @@
 //! The clients of a test.
 
-use crate::reply_checks::ReplyTest;
+use crate::reply_checks::ReplyMeanings;
 use crate::simulation::{NewCall, Turn};
 use interregnum_sim::check::transactions::Step;
 use interregnum_sim::prelude::*;
@@ -33,8 +33,7 @@ pub(crate) struct Turns<M: Machine> {
     /// `None` without clients.
     pub(crate) new_call: Option<NewCall<M>>,
     pub(crate) count: u64,
-    /// The tests for replies after which a client asks again.
-    pub(crate) retried: [ReplyTest<M>; 2],
+    pub(crate) meanings: ReplyMeanings<M>,
     pub(crate) is_read: fn(&M::Call) -> bool,
 }
 
@@ -67,10 +66,15 @@ impl<M: Machine> Requests for Turns<M> {
     }
 
     fn meaning(&mut self, _: Client, reply: &M::Reply) -> ReplyMeaning {
-        match self.retried.iter().any(|is_retried| is_retried(reply)) {
-            true => ReplyMeaning::Again { hint: None },
-            false => ReplyMeaning::Done,
+        if self.meanings.refuses(reply) || (self.meanings.is_uncertain)(reply) {
+            ReplyMeaning::Again { hint: (self.meanings.redirect)(reply) }
+        } else {
+            ReplyMeaning::Done
         }
+    }
+
+    fn follows_any_hint(&self) -> bool {
+        true
     }
 }
 
@@ -89,7 +93,7 @@ impl<M: Machine> LocalClients<M> {
 
     fn pause(&self, client: Client, context: &mut ClientContext<'_, M>) {
         let pause = context.rng().between(Span::micros(1), self.settings.pause.times(2));
-        context.set_alarm(client, pause);
+        context.pause(client, pause);
     }
 }
 

@@ -1,20 +1,18 @@
 //! Sums up what the runs of a test have put to the test, and what they have not.
 
 use interregnum_core::Span;
+use interregnum_reports::caveats::CaveatSums;
 use interregnum_reports::{format_count, format_number};
 use interregnum_sim::campaign::Seeds;
-use interregnum_sim::check::PropertyKind;
 use interregnum_sim::check::common::{CHILD_CRASHES, PROGRAM_EXITS, PROGRAMS_NOT_READY};
 use interregnum_sim::check::planted_bugs::DEVIATIONS;
-use interregnum_sim::internal::rare_paths_in;
+use interregnum_sim::cluster::rare_paths::rare_paths_in;
 use interregnum_sim::outcome::verdict::{
-    CLIENTS_NEVER_SERVED, Doubt, Verdict, VerdictTally, assess,
+    CLIENTS_NEVER_SERVED, Doubt, Verdict, VerdictTally, judge,
 };
 use interregnum_sim::outcome::{Observed, Outcome};
 use interregnum_sim::run::WALL_CLOCK_READ;
-use interregnum_sim::scenario::{
-    ChaosKind, FaultFamily, Members, NamedKind, Scenario, SocketFault,
-};
+use interregnum_sim::scenario::{ChaosKind, FaultFamily, Members, Scenario, SocketFault};
 use std::collections::BTreeMap;
 
 /// The sort of closure that an invariant has.
@@ -62,13 +60,15 @@ pub(crate) struct Coverage<'t> {
     rare_paths: BTreeMap<String, u64>,
     /// The sums of the counts of troubles that real programs may have without a failure.
     program_counts: BTreeMap<&'static str, u64>,
-    /// The number of passed runs with each caveat.
-    notes: BTreeMap<String, u64>,
+    /// The caveats of the runs that have passed.
+    notes: CaveatSums,
     reads_wall_clock: bool,
     pub(crate) has_bug_acted: bool,
     inconclusive_count: u64,
     /// The number of those that a limit has cut short, so that they could hide a failure.
     unfinished_count: u64,
+    /// The number of those whose script gave up.
+    given_up_count: u64,
     /// The first of the most serious reasons why a run is inconclusive.
     first_doubt: Option<(Doubt, String)>,
     /// The runs that have not failed. A failure ends the test, unless it is known. `None` before the first one.
@@ -80,7 +80,7 @@ pub(crate) struct Coverage<'t> {
 }
 
 impl<'t> Coverage<'t> {
-    pub(crate) const fn new(
+    pub(crate) fn new(
         first: u64,
         closures: &'t BTreeMap<String, Closure>,
         socket_faults: &'static [SocketFault],
@@ -96,11 +96,12 @@ impl<'t> Coverage<'t> {
             probes: BTreeMap::new(),
             rare_paths: BTreeMap::new(),
             program_counts: BTreeMap::new(),
-            notes: BTreeMap::new(),
+            notes: CaveatSums::default(),
             reads_wall_clock: false,
             has_bug_acted: false,
             inconclusive_count: 0,
             unfinished_count: 0,
+            given_up_count: 0,
             first_doubt: None,
             tally: None,
             starved_count: 0,
@@ -139,35 +140,18 @@ impl<'t> Coverage<'t> {
             *self.exercised.entry(Members::COUNT.to_owned()).or_default() += u64::from(has_changed);
         }
         self.starved_count += u64::from(outcome.counts.contains_key(CLIENTS_NEVER_SERVED));
-        let mut assessment = assess(scenario, outcome);
-        // A test may be about liveness alone.
-        let is_about_liveness = !outcome.properties.is_empty()
-            && outcome.properties.iter().all(|property| property.kind == PropertyKind::Liveness);
-        // An invariant about a rare case has to apply in only one of the runs.
-        let has_not_applied = outcome.properties.iter().any(|property| {
-            property.kind == PropertyKind::Invariant
-                && property.checked > 0
-                && self.closures.get(&property.id) == Some(&Closure::SaysIfItApplies)
-        });
-        if is_about_liveness || has_not_applied {
-            assessment.forgive_lack_of_invariants();
-        }
-        let judgement = &assessment.judgement;
+        let judgement = judge(scenario, outcome);
         if judgement.verdict != Verdict::Failed {
-            self.tally.get_or_insert_with(|| VerdictTally::new(scenario)).add_assessed(&assessment);
+            self.tally.get_or_insert_with(|| VerdictTally::new(scenario)).add(&judgement);
         }
         if judgement.verdict == Verdict::Inconclusive
-            && let Some((doubt, reason)) = assessment
-                .doubts
-                .iter()
-                .zip(&judgement.reasons)
-                .rev()
-                .max_by_key(|(doubt, _)| **doubt)
+            && let Some((doubt, reason)) = judgement.doubt.as_ref().zip(judgement.reasons.first())
         {
             self.inconclusive_count += 1;
             let is_undecided =
                 outcome.properties.iter().any(|property| property.undecided.is_some());
             self.unfinished_count += u64::from(is_undecided || outcome.observed != Observed::Held);
+            self.given_up_count += u64::from(outcome.has_script_given_up());
             if self.first_doubt.as_ref().is_none_or(|(known, _)| doubt > known) {
                 self.first_doubt = Some((*doubt, format!("seed {:#x}: {reason}", outcome.seed)));
             }
@@ -175,18 +159,15 @@ impl<'t> Coverage<'t> {
         if judgement.reasons.is_empty() {
             let outage = outcome.latency.long_outage(outcome.virtual_ns);
             self.long_outage = self.long_outage.max(outage.map(|time| (time, outcome.seed)));
-            for caveat in &outcome.caveats {
-                *self.notes.entry(caveat.what.clone()).or_default() += 1;
-            }
+            self.notes.add(outcome);
         }
         self.failed_count += u64::from(judgement.verdict == Verdict::Failed);
         judgement.verdict
     }
 
-    /// Returns each caveat of the passed runs, as in `in 3 runs: TEXT`.
+    /// Returns at most two lines about the caveats of the passed runs.
     pub(crate) fn notes(&self) -> Vec<String> {
-        let notes = self.notes.iter();
-        notes.map(|(note, count)| format!("in {}: {note}", format_count(*count, "run"))).collect()
+        self.notes.brief_lines(self.seeds.count, "the command `run --verbose` names them")
     }
 
     pub(crate) fn summary(&self, scenario: &Scenario) -> String {
@@ -243,7 +224,7 @@ impl<'t> Coverage<'t> {
 
     fn kinds_by_effect(&self, scenario: &Scenario) -> KindsByEffect {
         let mut kinds = KindsByEffect::default();
-        for kind in ChaosKind::ALL {
+        for kind in ChaosKind::GENERAL {
             let count = self.effects.get(kind.field()).copied();
             if *kind != ChaosKind::ClockRate || count > Some(0) {
                 kinds.add(format!("{kind:?}"), count);
@@ -259,12 +240,12 @@ impl<'t> Coverage<'t> {
                 kinds.add(format!("{fault:?}"), count);
             }
         }
-        for kind in NamedKind::ALL {
-            if kind.family() != FaultFamily::Sockets
+        for kind in ChaosKind::ALL {
+            if !matches!(kind.family(), FaultFamily::General | FaultFamily::Sockets)
                 && let Some(count) = self.effects.get(kind.name())
             {
                 // The methods of a test call this kind `sigterm`.
-                let name = if *kind == NamedKind::SignalTerm {
+                let name = if *kind == ChaosKind::SignalTerm {
                     "Sigterm".to_owned()
                 } else {
                     format!("{kind:?}")
@@ -307,11 +288,12 @@ impl<'t> Coverage<'t> {
                 gaps.push(self.describe_gap(id));
             }
         }
-        if !gaps.is_empty() {
+        // A script that never ends is the reason for all gaps.
+        if !gaps.is_empty() && self.given_up_count < seeds.count {
             return Err(gaps.join("\n"));
         }
         let are_many = self.tally.as_ref().is_some_and(|it| it.verdict() == Verdict::Inconclusive);
-        let advice = match self.unfinished_count {
+        let advice = match self.unfinished_count - self.given_up_count {
             0 => "",
             _ => {
                 "\nTo stay within the limits, shorten the faults with `lasting`, slow the clients down with `client_times`, \

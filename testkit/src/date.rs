@@ -2,40 +2,18 @@
 
 use interregnum_core::WallTime;
 use std::ops::RangeInclusive;
+use std::time::UNIX_EPOCH;
 
 /// Clocks may be wrong, and their readings must still lie between 1970 and 2262, which 64 bits of nanoseconds hold.
 const YEARS: RangeInclusive<u16> = 1971..=2200;
-const DAY_NS: i64 = 86_400 * 1_000_000_000;
 
 /// Returns the beginning of a day in UTC, or `None` if there is no such day in [`YEARS`].
 pub(crate) fn midnight(year: u16, month: u8, day: u8) -> Option<WallTime> {
-    if !YEARS.contains(&year) || !(1..=12).contains(&month) {
+    if !YEARS.contains(&year) {
         return None;
     }
-    if !(1..=days_in_month(year, month)).contains(&day) {
-        return None;
-    }
-    let mut day_count = i64::from(day) - 1;
-    for earlier_year in 1970..year {
-        day_count += if is_leap_year(earlier_year) { 366 } else { 365 };
-    }
-    for earlier_month in 1..month {
-        day_count += i64::from(days_in_month(year, earlier_month));
-    }
-    Some(WallTime(day_count * DAY_NS))
-}
-
-const fn is_leap_year(year: u16) -> bool {
-    year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400))
-}
-
-const fn days_in_month(year: u16, month: u8) -> u8 {
-    match month {
-        2 if is_leap_year(year) => 29,
-        2 => 28,
-        4 | 6 | 9 | 11 => 30,
-        _ => 31,
-    }
+    let time = humantime::parse_rfc3339(&format!("{year}-{month:02}-{day:02}T00:00:00Z")).ok()?;
+    Some(WallTime(time.duration_since(UNIX_EPOCH).ok()?.as_nanos().try_into().ok()?))
 }
 
 #[cfg(test)]

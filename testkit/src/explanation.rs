@@ -4,12 +4,13 @@ use crate::failures::known_as;
 use crate::interrupts::is_interrupted;
 use interregnum_core::Fingerprint;
 use interregnum_reports::documents::{self, ReportFile};
-use interregnum_reports::failure::{InvestigatedFailure, Investigation};
+use interregnum_reports::failure::InvestigatedFailure;
 use interregnum_reports::json::{CommandResults, RunDocument};
 use interregnum_reports::terminal::{self, TerminalStyle};
 use interregnum_reports::{RunRecord, ScenarioInfo, ScenarioSummary, shell_quoted};
+use interregnum_sim::campaign::investigation::{Investigation, save_evidence_of_failure};
 use interregnum_sim::campaign::recording::save_program_evidence;
-use interregnum_sim::campaign::shrink::Effort;
+use interregnum_sim::campaign::reduction::Effort;
 use interregnum_sim::campaign::{Seeds, SimulatorFailure};
 use interregnum_sim::outcome::Outcome;
 use interregnum_sim::outcome::verdict::judge;
@@ -46,7 +47,8 @@ pub(crate) fn explain(
     loaded: &LoadedScenario,
     failed: &Outcome,
     known: &[&'static str],
-    (effort, pool): (Effort, &ThreadPool),
+    effort: Effort,
+    pool: &ThreadPool,
 ) -> String {
     let scenario = &loaded.scenario;
     let test = test_name();
@@ -61,7 +63,10 @@ pub(crate) fn explain(
         // The reduction of real programs may take minutes.
         let mut first_look = Investigation::new(system, scenario, &notes);
         first_look.effort = Effort::NONE;
-        let original = with_silent_panics(|| first_look.explain_original(&mut summary.kept[0]));
+        let run = &mut summary.kept[0];
+        let examination =
+            with_silent_panics(|| first_look.examine_original(&run.to_investigate(system)));
+        let original = InvestigatedFailure::new(examination, run);
         let text = terminal::explanation(TerminalStyle::PLAIN, original.run, &original.explanation);
         notes.show_progress(&format!("the run before its reduction:\n{text}"));
     }
@@ -71,18 +76,29 @@ pub(crate) fn explain(
     investigation.effort = effort;
     investigation.pool = Some(pool);
     // Its runs repeat a panic of the machine hundreds of times.
-    let mut failure = with_silent_panics(|| investigation.investigate(&mut summary.kept[0]));
+    let run = &mut summary.kept[0];
+    let mut examination =
+        with_silent_panics(|| investigation.investigate(&run.to_investigate(system)));
     // A reduction keeps the signature, which a known failure may share.
-    if failure.reduced.as_ref().is_some_and(|it| !known_as(known, &it.outcome).is_empty()) {
+    if let Some(Ok(reduced)) = &examination.reduction
+        && !known_as(known, &reduced.outcome).is_empty()
+    {
         investigation.reduces = false;
-        failure = with_silent_panics(|| investigation.investigate(&mut summary.kept[0]));
+        examination = with_silent_panics(|| investigation.investigate(&run.to_investigate(system)));
     }
+    let mut failure = InvestigatedFailure::new(examination, run);
     failure.set_reduced_file(&folder.join(REDUCED_FILE));
     let mut evidence = String::new();
     if system.profile().saves_evidence {
         let nodes = folder.join(NODES_FOLDER);
-        evidence =
-            describe_evidence(&nodes, failure.save_program_evidence(system, scenario, &nodes));
+        let saved = save_evidence_of_failure(
+            system,
+            scenario,
+            failed,
+            failure.explained_reduction(),
+            &nodes,
+        );
+        evidence = describe_evidence(&nodes, saved);
     }
     let InvestigatedFailure { run, explanation, reduced, .. } = failure;
     // `#[should_panic(expected = ...)]` must find each phrase, wherever a row would break.
@@ -110,8 +126,10 @@ pub(crate) fn explain_refusal(loaded: &LoadedScenario, refusal: &SimulatorFailur
     let test = test_name();
     let folder = folder_of(&test, loaded, refusal.seed);
     let nodes = folder.join(NODES_FOLDER);
-    let evidence =
-        describe_evidence(&nodes, save_program_evidence(&*loaded.prepared, refusal.seed, &nodes));
+    let evidence = describe_evidence(
+        &nodes,
+        save_program_evidence(&*loaded.prepared, refusal.seed, &nodes, None),
+    );
     format!("{refusal}\n  To repeat it: {}\n{evidence}", replay_command(&test, refusal.seed))
 }
 
@@ -138,18 +156,26 @@ fn replay_command(test: &str, seed: u64) -> String {
     format!("INTERREGNUM_SEED={seed:#x} {others}cargo test {test}").trim_end().to_owned()
 }
 
-/// Returns a folder in `target/debug` or its like, which no other test uses.
+/// Returns `target/debug` or its like, unless the running test has been moved out of it.
+#[must_use]
+pub fn build_folder() -> Option<PathBuf> {
+    // Cargo writes a test to `build/PACKAGE/HASH/out/NAME` in that folder.
+    let program = env::current_exe().ok()?;
+    let packages = program.ancestors().nth(4).filter(|folder| folder.ends_with("build"))?;
+    Some(packages.parent()?.to_owned())
+}
+
+/// Returns a folder that no other test uses.
 fn folder_of(test: &str, loaded: &LoadedScenario, seed: u64) -> PathBuf {
+    let failures = match build_folder() {
+        Some(build) => build.join("interregnum-failures"),
+        // All users share the temporary folder, and one cannot write into the folders of another.
+        None => env::temp_dir().join(format!("interregnum-failures-{}", std::process::id())),
+    };
     let program = env::current_exe().unwrap_or_default();
-    let build = program.parent().filter(|folder| folder.ends_with("deps")).and_then(Path::parent);
-    let program_name = program.file_stem().unwrap_or_default();
     let test: String = test.replace("::", "-").chars().take(100).collect();
     let name = format!("{test}-{seed:#x}-{:.8}", loaded.hash.to_string());
-    build
-        .map_or_else(env::temp_dir, Path::to_owned)
-        .join("interregnum-failures")
-        .join(program_name)
-        .join(name)
+    failures.join(program.file_stem().unwrap_or_default()).join(name)
 }
 
 fn write_files(
@@ -171,7 +197,8 @@ fn write_files(
         let hash = Fingerprint::of(earlier.as_str()).to_string();
         fs::write(folder.join(format!("reduced-{hash:.8}.json")), earlier)?;
     }
-    for file in reduced.into_iter().chain([json]).chain(documents::of_run(&results, version)?) {
+    for file in reduced.into_iter().chain([json]).chain(documents::of_run(&results, None, version)?)
+    {
         let path = folder.join(&file.path);
         let unfinished = path.with_extension(std::process::id().to_string());
         fs::create_dir_all(path.parent().unwrap_or(folder))?;

@@ -3,9 +3,12 @@
 use crate::date;
 use crate::requests::ClockErrors;
 use crate::simulation::Simulation;
+use interregnum_core::mixed::Erased;
 use interregnum_core::{Machine, Ppm, Span};
-use interregnum_sim::scenario::{ChaosKind, Fault, RarePaths, Scenario, SocketFault};
-use interregnum_sim::system::NewsMessage;
+use interregnum_sim::cluster::ConnectionNews;
+use interregnum_sim::scenario::{
+    self, Bandwidth, ChaosKind, Fault, RarePaths, Rate, Scenario, SocketFault,
+};
 use std::borrow::Borrow;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -29,7 +32,7 @@ impl<M: Machine> Simulation<M> {
     /// [`Self::new`] shows the machine `Gossip`.
     ///
     /// ```
-    /// # use interregnum_gossip::Gossip;
+    /// # use interregnum_testkit::gossip::Gossip;
     /// # use interregnum_testkit::prelude::*;
     /// use std::collections::BTreeMap;
     ///
@@ -107,7 +110,7 @@ impl<M: Machine> Simulation<M> {
     /// [`Self::new`] shows the machine `Gossip`.
     ///
     /// ```
-    /// # use interregnum_gossip::Gossip;
+    /// # use interregnum_testkit::gossip::Gossip;
     /// # use interregnum_testkit::prelude::*;
     /// Simulation::<Gossip>::new(3, |_, nodes| nodes)
     ///     .faults([
@@ -133,7 +136,7 @@ impl<M: Machine> Simulation<M> {
     /// [`Self::new`] shows the machine `Gossip`.
     ///
     /// ```
-    /// # use interregnum_gossip::Gossip;
+    /// # use interregnum_testkit::gossip::Gossip;
     /// # use interregnum_testkit::prelude::*;
     /// Simulation::<Gossip>::new(3, |_, nodes| nodes)
     ///     .lasting(Span::secs(2))
@@ -160,8 +163,28 @@ impl<M: Machine> Simulation<M> {
 
     /// Like [`Self::ordered_links`], but a connection that loses a message also loses all later ones, and both ends learn that
     /// it broke and came back. `news` makes the message that tells them. It seems to come from the other end.
-    pub fn connections(self, news: NewsMessage<M>) -> Self {
-        Self { connection_news: Some(news), ..self.ordered_links() }
+    pub fn connections(self, news: fn(ConnectionNews) -> M::Message) -> Self {
+        Self {
+            connection_news: Some(Box::new(move |it| Erased::new(news(it)))),
+            ..self.ordered_links()
+        }
+    }
+
+    /// Lets requests arrive at random times, with this mean number in a second. Each one waits for a free client. This is the
+    /// scenario's `workload.rate`.
+    pub fn request_rate(self, per_second: u32) -> Self {
+        self.edit_scenario(move |it| _ = it.workload.insert(Rate::FIELD.into(), per_second.into()))
+    }
+
+    /// Lets each node need this time for each message and call, one after the other. This is the scenario's `cluster.per_message`.
+    pub fn per_message(self, time: Span) -> Self {
+        self.edit_scenario(move |it| it.cluster.per_message = Some(scenario::Duration(time)))
+    }
+
+    /// Limits the rate at which each node sends. [`Machine::message_bytes`] gives messages their sizes. This is the scenario's
+    /// `network.bandwidth`.
+    pub fn bandwidth(self, bits_per_second: u64) -> Self {
+        self.edit_scenario(move |it| it.network.bandwidth = Some(Bandwidth(bits_per_second)))
     }
 
     /// Changes any field of the scenario, such as the delays of the network. A `clocks.rate_ppm` above zero also limits random
@@ -171,17 +194,6 @@ impl<M: Machine> Simulation<M> {
     /// sets, the test fails. It does not see the file of [`Self::based_on_file`], to which its changes are added afterwards.
     pub fn edit_scenario(mut self, change: impl Fn(&mut Scenario) + Send + Sync + 'static) -> Self {
         self.requests.editors.push(Arc::new(change));
-        self
-    }
-
-    /// The older form of [`Self::edit_scenario`], whose place among the calls matters.
-    ///
-    /// `change` is called at once, with the scenario of the calls so far. The fields that it changes keep their values,
-    /// whatever is called later. If another method sets one of them to a different value, the test fails. To assign the
-    /// value that a field has at that moment changes nothing, so a later call can still change that field.
-    pub fn scenario(mut self, change: impl FnOnce(&mut Scenario)) -> Self {
-        let present = self.requests.draft(self.name, self.founder_count);
-        self.requests.edit(&present, change);
         self
     }
 

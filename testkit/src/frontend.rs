@@ -2,12 +2,10 @@
 
 use crate::clients::{LocalClients, Turns};
 use crate::simulation::Simulation;
-use interregnum_sim::internal::Profile;
 use interregnum_sim::prelude::*;
+use interregnum_sim::registry::Parts;
 use interregnum_sim::scenario::{Scenario, SeamTrigger};
-use schemars::JsonSchema;
-use serde::de::DeserializeOwned;
-use std::fmt::Debug;
+use interregnum_sim::system::erased::{ErasedSetup, ErasedSystem, Options};
 
 /// The values in which the frontends differ. Stored seeds and verdicts depend on each of them.
 #[derive(Clone, Copy, Debug)]
@@ -39,6 +37,10 @@ impl Conventions {
     };
 }
 
+/// A scenario with the settings and the workload of the frontend `F`.
+pub type SetupOf<'a, M, F> =
+    ErasedSetup<'a, <F as Frontend<M>>::Settings, <F as Frontend<M>>::Load>;
+
 /// A way in which users describe and run a [`Simulation`]. Tests use [`RustTest`], and never need to name this trait.
 /// `interregnum-linux` implements it for `interregnum --programs`.
 ///
@@ -47,9 +49,9 @@ impl Conventions {
 #[expect(unused_variables, reason = "default methods name their parameters")]
 pub trait Frontend<M: Machine>: Sized + 'static {
     /// The type of `settings` in a scenario.
-    type Settings: DeserializeOwned + JsonSchema + Default + Debug + Send + Sync;
+    type Settings: Options;
     /// The type of `workload` in a scenario.
-    type Load: DeserializeOwned + JsonSchema + Default + Debug + Send + Sync;
+    type Load: Options;
 
     /// The value of [`System::ID`].
     const ID: &'static str;
@@ -58,13 +60,21 @@ pub trait Frontend<M: Machine>: Sized + 'static {
     /// The place where the user has described the nodes, as the subject of an error message.
     const SOURCE: &'static str;
 
-    /// The value of [`System::SEAMS`].
+    /// Follows the failure of a goal that only some of the nodes had to reach.
+    const ADVICE_ON_HEALED_NODES: &'static str = "";
+
+    /// The system's own seams.
     const SEAMS: &'static [&'static str] =
         &[SeamTrigger::SEND, SeamTrigger::REPLY, SeamTrigger::SERVICE_WRITE];
     /// The properties of [`Self::checks`], under any settings.
     const PROPERTIES: &'static [Property] = &[];
     /// The result of [`System::service`].
     const SERVICE: Option<&'static Property> = None;
+
+    /// Completes the registration.
+    fn register(parts: Parts<ErasedSystem<Self::Settings, Self::Load>>) -> Box<dyn AnySystem> {
+        parts.register()
+    }
 
     /// Returns true if the simulation has clients.
     fn has_clients(simulation: &Simulation<M, Self>) -> bool;
@@ -78,29 +88,29 @@ pub trait Frontend<M: Machine>: Sized + 'static {
     /// Every mistake in the workload, with the JSON path of the field.
     fn workload(
         simulation: &Simulation<M, Self>,
-        setup: &Setup<'_, Simulation<M, Self>>,
+        setup: &SetupOf<'_, M, Self>,
     ) -> Result<Box<dyn Workload<M>>, Vec<Mistake>>;
 
     /// Returns the checks that come with the scenario's workload.
     fn checks(
         simulation: &Simulation<M, Self>,
-        setup: &Setup<'_, Simulation<M, Self>>,
+        setup: &SetupOf<'_, M, Self>,
     ) -> Vec<Box<dyn Check<M>>> {
         Vec::new()
     }
 
-    /// Returns the result of [`System::needs_warm_up`].
-    fn needs_warm_up(system: &Simulation<M, Self>, setup: &Setup<'_, Simulation<M, Self>>) -> bool {
+    /// Returns true if the clients must get time before the first random fault.
+    fn needs_warm_up(system: &Simulation<M, Self>, setup: &SetupOf<'_, M, Self>) -> bool {
         false
     }
 
-    /// Returns the result of [`System::may_spare_clients`].
-    fn may_spare_clients(setup: &Setup<'_, Simulation<M, Self>>) -> bool {
+    /// Returns true if most seeds may leave out the crashes of clients.
+    fn may_spare_clients(setup: &SetupOf<'_, M, Self>) -> bool {
         false
     }
 
     /// Returns the time after the faults that [`Self::checks`] need at most.
-    fn calm_bound(setup: &Setup<'_, Simulation<M, Self>>) -> Span {
+    fn calm_bound(setup: &SetupOf<'_, M, Self>) -> Span {
         Span::ZERO
     }
 }
@@ -117,6 +127,11 @@ impl<M: Machine> Frontend<M> for RustTest {
     const ID: &'static str = "simulation";
     const ABOUT: &'static str = "a protocol with its test";
     const SOURCE: &'static str = "the test";
+    const ADVICE_ON_HEALED_NODES: &'static str = " (see `needs_all_nodes` and `ready_when`)";
+
+    fn register(parts: Parts<ErasedSystem>) -> Box<dyn AnySystem> {
+        parts.register_precompiled()
+    }
 
     fn has_clients(test: &Simulation<M>) -> bool {
         test.clients.is_some() || test.local_clients.is_some() || test.custom_workload.is_some()
@@ -128,7 +143,7 @@ impl<M: Machine> Frontend<M> for RustTest {
 
     fn workload(
         test: &Simulation<M>,
-        setup: &Setup<'_, Simulation<M>>,
+        setup: &SetupOf<'_, M, Self>,
     ) -> Result<Box<dyn Workload<M>>, Vec<Mistake>> {
         if let Some(new_workload) = &test.custom_workload {
             return Ok(new_workload());
@@ -142,12 +157,12 @@ impl<M: Machine> Frontend<M> for RustTest {
             nodes: test.first_kind(setup.scenario).len().try_into().unwrap_or(u8::MAX),
             pause: test.client_pause,
             answer,
-            timeout: test.client_timeout.or(Profile::of(test).client_timeout).unwrap_or(timeout),
+            timeout: test.client_timeout.or(test.profile().client_timeout).unwrap_or(timeout),
         };
         let remote_call = test.clients.as_ref().map(|(_, new_call)| new_call);
         let new_call = test.local_clients.as_ref().or(remote_call).cloned();
-        let retried = [test.is_refusal, test.is_uncertain];
-        let requests = Turns::<M> { new_call, count: 0, retried, is_read: test.is_read };
+        let meanings = test.reply_meanings();
+        let requests = Turns::<M> { new_call, count: 0, meanings, is_read: test.is_read };
         if test.local_clients.is_some() {
             return Ok(Box::new(LocalClients::new(settings, requests)));
         }

@@ -7,7 +7,7 @@ use interregnum_core::{Contains, Machine, Mixed, NodeId, NodeSet};
 use interregnum_sim::system::NodeKind;
 
 impl<M: Machine> Simulation<M> {
-    /// Begins a test with several kinds of nodes. These are the first nodes, and the only ones that clients call.
+    /// Begins a test with several kinds of nodes. These are the first nodes, and clients call them in turn.
     /// [`Simulation::kind`] and [`Simulation::service`] add others.
     pub fn of_kind(
         name: &'static str,
@@ -16,6 +16,30 @@ impl<M: Machine> Simulation<M> {
     ) -> Simulation<Mixed<M>> {
         let empty = Simulation::<Mixed<M>>::new(0, |node, _| unreachable!("{node} has a kind"));
         empty.named(name_of::<M>()).kind::<M>(name, count, config)
+    }
+}
+
+impl<M: Machine> Simulation<M> {
+    /// Gives each kind its nodes, including its spares.
+    pub(crate) fn number_kinds(&mut self) {
+        if self.added_kinds.is_empty() {
+            return;
+        }
+        let mut kinds = self.added_kinds.clone();
+        kinds.sort_by_key(|kind| kind.is_service);
+        let mut numbers = 0..NodeSet::CAPACITY;
+        let mut spares = 0;
+        for kind in &mut kinds {
+            let mut next = |_| NodeId(numbers.next().expect("a cluster has at most 128 nodes"));
+            kind.nodes = (0..kind.nodes.len()).map(&mut next).collect();
+            if self.changing_kind() == Some(kind.name) {
+                spares = self.requests.spares.unwrap_or(0);
+                kind.nodes = kind.nodes.union((0..spares.into()).map(next).collect());
+                self.requests.possible_members = Some(kind.nodes);
+            }
+        }
+        self.founder_count = numbers.start - spares;
+        self.node_kinds = NodeKinds(kinds);
     }
 }
 
@@ -95,19 +119,12 @@ impl<M: Machine> Simulation<Mixed<M>> {
     {
         let name = kind.name;
         self.assert_unused_target_word(name);
-        let kinds = &mut self.node_kinds.0;
         assert!(!kind.nodes.is_empty(), "the kind `{name}` needs at least one node");
-        kinds.push(kind);
-        kinds.sort_by_key(|kind| kind.is_service);
-        let mut numbers = 0..NodeSet::CAPACITY;
-        for kind in kinds {
-            let next = |_| NodeId(numbers.next().expect("a cluster has at most 128 nodes"));
-            kind.nodes = kind.nodes.iter().map(next).collect();
-        }
-        self.founder_count = numbers.start;
+        self.added_kinds.push(kind);
+        self.number_kinds();
         let others = self.config;
         self.config = Box::new(move |node, all, kinds| match kinds.nodes(name).contains(node) {
-            true => MixedConfig::new::<K>(config(node, kinds)),
+            true => MixedConfig::new::<K>(config(node, &kinds.among(all))),
             false => others(node, all, kinds),
         });
         self

@@ -76,11 +76,11 @@
 //!
 //! # For contributors
 //!
-//! The examples of the methods share the machine in `src/docs/gossip.rs`, which is not a module.
+//! The examples of the methods share the machine in `src/docs/gossip.rs`.
 //!
 //! | module | holds |
 //! | --- | --- |
-//! | `simulation`, `kinds`, `faults`, `settings` | the methods that describe a test |
+//! | `simulation`, `kinds`, `members`, `faults`, `script`, `settings` | the methods that describe a test |
 //! | `requests`, `resolution` | combine those calls, whatever their order |
 //! | `date` | the day on which wall clocks begin |
 //! | `system`, `clients` | that description as a system of the simulator |
@@ -105,10 +105,12 @@ mod faults;
 mod frontend;
 mod interrupts;
 mod kinds;
+mod members;
 mod programs;
 mod reply_checks;
 mod requests;
 mod resolution;
+mod script;
 mod settings;
 mod simulation;
 mod state_checks;
@@ -116,24 +118,40 @@ pub mod store;
 mod system;
 mod verdict;
 
+// The machine of the examples imports this crate by its name.
+extern crate self as interregnum_testkit;
+
+/// The machine that the examples of the methods share.
+#[doc(hidden)]
+pub mod gossip {
+    include!("docs/gossip.rs");
+}
+
 pub use condition::Condition;
 pub use faults::WallClocks;
 pub use interregnum_sim::check::transactions::{IsolationModel, Step};
 // Only `interregnum-linux` names these items.
 #[doc(hidden)]
-pub use frontend::{Conventions, Frontend, RustTest};
+pub use explanation::build_folder;
+#[doc(hidden)]
+pub use frontend::{Conventions, Frontend, RustTest, SetupOf};
+pub use interregnum_sim::cluster::Sent;
+pub use interregnum_sim::system::script::{BegunFault, Hold};
 #[doc(hidden)]
 pub use programs::{ENDS_AT_START, MAX_REDUCTION_RUNS, ProgramSupport};
 pub use resolution::DEFAULT_FAULT_KINDS;
+pub use script::{Awaited, ScriptResult, ScriptedRun};
 pub use settings::SettingValue;
 pub use simulation::{NodeKinds, Simulation, Turn};
 pub use state_checks::Cluster;
 
 /// All names that a protocol and its test need, in one `use`.
 pub mod prelude {
-    pub use crate::{Cluster, NodeKinds, Simulation, Turn, WallClocks};
+    pub use crate::{
+        Cluster, NodeKinds, ScriptResult, ScriptedRun, Sent, Simulation, Turn, WallClocks,
+    };
     // The macros of the core need the name of its crate.
-    pub use interregnum_core::{self, *};
+    pub use interregnum_core::{self, prelude::*};
     pub use interregnum_sim::cluster::ConnectionNews;
     pub use interregnum_sim::prelude::{CheckRule, Event, EventKind, EventKinds};
     pub use interregnum_sim::prelude::{Failure, Judge, Property, View};

@@ -4,12 +4,14 @@ use crate::condition::{Condition, Evaluation, evaluate};
 use crate::frontend::Frontend;
 use crate::simulation::Simulation;
 use crate::state_checks::with_memory;
+use interregnum_core::mixed::AnyMachine;
 use interregnum_core::{Machine, NodeSet, Span};
 use interregnum_sim::check::{Check, EventName, PropertyCounts, PropertyKind, Report, View};
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_sim::cluster::{NodeCommand, OperatingSystem, RealPrograms};
-use interregnum_sim::internal::Profile;
-use interregnum_sim::scenario::AnyKind;
+use interregnum_sim::scenario::ChaosKind;
+use interregnum_sim::system::erased::erase_operating_system;
+use interregnum_sim::system::profile::Profile;
 use serde_json::{Map, Value};
 use std::fmt::Debug;
 use std::ops::Range;
@@ -24,9 +26,9 @@ pub const MAX_REDUCTION_RUNS: u32 = Profile::PROGRAMS.reduction.max_runs;
 pub const ENDS_AT_START: &str = "ends-at-start";
 
 /// Everything that a test needs to know about the machines of real programs. `interregnum-linux` implements it.
-pub trait ProgramSupport<M: Machine>: RealPrograms<M> + 'static {
+pub trait ProgramSupport<M: Machine>: RealPrograms<AnyMachine> + 'static {
     /// Returns the operating system for a test that has none yet.
-    fn operating_system() -> Arc<dyn OperatingSystem<M::Message>>;
+    fn operating_system() -> Box<dyn OperatingSystem<M::Message>>;
 
     /// Returns the check that watches all programs of a run.
     fn check() -> Box<dyn Check<M>>;
@@ -35,8 +37,8 @@ pub trait ProgramSupport<M: Machine>: RealPrograms<M> + 'static {
     fn has_role(machine: &M, role: &str) -> bool;
 }
 
-pub(crate) struct ProgramNodes<M: Machine> {
-    pub(crate) support: Box<dyn RealPrograms<M>>,
+pub(crate) struct ProgramNodes {
+    pub(crate) support: Box<dyn RealPrograms<AnyMachine>>,
     /// Empty in a test without kinds.
     kinds: Vec<&'static str>,
     roles: Vec<&'static str>,
@@ -59,7 +61,8 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         let mut programs = match self.programs.take() {
             Some(programs) => programs,
             None => {
-                self.operating_system.get_or_insert_with(P::operating_system);
+                self.operating_system
+                    .get_or_insert_with(|| erase_operating_system(P::operating_system()));
                 self.requests.default_chaos_time = Some(CHAOS_TIME);
                 self = self.with_check(P::check);
                 ProgramNodes {
@@ -83,7 +86,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
 
     /// Keeps random faults of these kinds from the nodes of a kind.
     #[doc(hidden)]
-    pub fn with_spared_kind(mut self, name: &str, faults: &[AnyKind]) -> Self {
+    pub fn with_spared_kind(mut self, name: &str, faults: &[ChaosKind]) -> Self {
         for kind in self.node_kinds.0.iter_mut().filter(|kind| kind.name == name) {
             kind.spared_from.extend(faults);
             if kind.is_spared_from_all() {
@@ -114,17 +117,6 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
             programs.default_workload = fields;
         }
         self
-    }
-
-    /// Like [`Self::with_default_workload`], for a workload that has only a name.
-    #[doc(hidden)]
-    #[deprecated = "call `with_default_workload`"]
-    pub fn with_workload_of_bugs(self, name: Option<String>) -> Self {
-        let mut fields = Map::new();
-        if let Some(name) = name {
-            fields.insert("name".to_owned(), Value::String(name));
-        }
-        self.with_default_workload(fields)
     }
 
     /// Returns true if the test has a property with this id. Several kinds of programs may ask for the same one.

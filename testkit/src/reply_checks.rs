@@ -2,7 +2,7 @@
 
 use crate::condition::{Condition, Evaluation, evaluate};
 use crate::state_checks::{shortened, with_memory};
-use interregnum_core::{Machine, MachineData, Span};
+use interregnum_core::{Machine, MachineData, NodeId, Span};
 use interregnum_sim::check::EventName;
 use interregnum_sim::check::RecentCalls;
 use interregnum_sim::prelude::{
@@ -16,6 +16,21 @@ use std::sync::Arc;
 const MAX_LATENESS: Span = Span::secs(5);
 
 pub(crate) type ReplyTest<M> = fn(&<M as Machine>::Reply) -> bool;
+pub(crate) type Redirect<M> = fn(&<M as Machine>::Reply) -> Option<NodeId>;
+
+/// The functions that find the replies without a result.
+pub(crate) struct ReplyMeanings<M: Machine> {
+    pub(crate) is_refusal: ReplyTest<M>,
+    pub(crate) is_uncertain: ReplyTest<M>,
+    pub(crate) redirect: Redirect<M>,
+}
+
+impl<M: Machine> ReplyMeanings<M> {
+    /// Returns true if the reply promises that its call has no effect.
+    pub(crate) fn refuses(&self, reply: &M::Reply) -> bool {
+        (self.is_refusal)(reply) || (self.redirect)(reply).is_some()
+    }
+}
 
 pub(crate) struct ReplyInvariant<M: Machine, T, F> {
     counts: PropertyCounts,
@@ -68,25 +83,28 @@ where
     }
 }
 
-/// A single copy with the state `S`, the calls `C` and the replies `R`.
+/// A single copy of each key `K`, with the state `S`, the calls `C` and the replies `R`.
 #[derive(Clone, Debug)]
-pub(crate) struct Model<S, C, R> {
+pub(crate) struct Model<K, S, C, R> {
+    pub(crate) key: fn(&C) -> K,
     pub(crate) initial: S,
     pub(crate) apply: fn(&mut S, &C) -> R,
     pub(crate) is_read: fn(&C) -> bool,
 }
 
-impl<S: MachineData + Ord, C: MachineData + Eq, R: MachineData + Ord> Sequential
-    for Model<S, C, R>
+impl<K: MachineData + Ord, S: MachineData + Ord, C: MachineData + Eq, R: MachineData + Ord>
+    Sequential for Model<K, S, C, R>
 {
-    type Key = ();
+    type Key = K;
     type Op = C;
     type Output = R;
     type State = S;
 
-    fn key(&self, _: &C) {}
+    fn key(&self, call: &C) -> K {
+        (self.key)(call)
+    }
 
-    fn initial(&self, (): &()) -> S {
+    fn initial(&self, _: &K) -> S {
         self.initial.clone()
     }
 
@@ -101,9 +119,11 @@ impl<S: MachineData + Ord, C: MachineData + Eq, R: MachineData + Ord> Sequential
     }
 }
 
-type ModelOf<M, S> = Model<S, <M as Machine>::Call, <M as Machine>::Reply>;
+type ModelOf<M, K, S> = Model<K, S, <M as Machine>::Call, <M as Machine>::Reply>;
 
-impl<M: Machine<Call: Eq, Reply: Ord>, S: MachineData + Ord> OperationDecoder<M> for ModelOf<M, S> {
+impl<M: Machine<Call: Eq, Reply: Ord>, K: MachineData + Ord, S: MachineData + Ord>
+    OperationDecoder<M> for ModelOf<M, K, S>
+{
     fn asked(call: &M::Call) -> Option<RequestedOperation<M::Call>> {
         Some(RequestedOperation { op: call.clone(), request: None, repeats: false })
     }
@@ -114,18 +134,22 @@ impl<M: Machine<Call: Eq, Reply: Ord>, S: MachineData + Ord> OperationDecoder<M>
 }
 
 /// Checks linearizability, where some replies are no results.
-pub(crate) struct ModelCheck<M: Machine<Call: Eq, Reply: Ord>, S: MachineData + Ord> {
-    histories: Linearizability<ModelOf<M, S>>,
-    is_refusal: ReplyTest<M>,
-    is_uncertain: ReplyTest<M>,
+pub(crate) struct ModelCheck<
+    M: Machine<Call: Eq, Reply: Ord>,
+    K: MachineData + Ord,
+    S: MachineData + Ord,
+> {
+    histories: Linearizability<ModelOf<M, K, S>>,
+    meanings: ReplyMeanings<M>,
 }
 
-impl<M: Machine<Call: Eq, Reply: Ord>, S: MachineData + Ord> ModelCheck<M, S> {
+impl<M: Machine<Call: Eq, Reply: Ord>, K: MachineData + Ord, S: MachineData + Ord>
+    ModelCheck<M, K, S>
+{
     pub(crate) fn new(
         property: &'static Property,
-        model: ModelOf<M, S>,
-        is_refusal: ReplyTest<M>,
-        is_uncertain: ReplyTest<M>,
+        model: ModelOf<M, K, S>,
+        meanings: ReplyMeanings<M>,
         has_local_clients: bool,
     ) -> Self {
         let mut histories = Linearizability::new(property, model, CheckerBudget::default());
@@ -133,21 +157,23 @@ impl<M: Machine<Call: Eq, Reply: Ord>, S: MachineData + Ord> ModelCheck<M, S> {
         if has_local_clients {
             histories = histories.judging_late_answers(MAX_LATENESS);
         }
-        Self { histories, is_refusal, is_uncertain }
+        Self { histories, meanings }
     }
 }
 
-impl<M: Machine<Call: Eq, Reply: Ord>, S: MachineData + Ord> Check<M> for ModelCheck<M, S> {
+impl<M: Machine<Call: Eq, Reply: Ord>, K: MachineData + Ord, S: MachineData + Ord> Check<M>
+    for ModelCheck<M, K, S>
+{
     fn interest(&self) -> EventKinds {
         Check::<M>::interest(&self.histories)
     }
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
         let (client, id, outcome) = match *event {
-            Event::Answered { client, id, reply } if (self.is_refusal)(reply) => {
+            Event::Answered { client, id, reply } if self.meanings.refuses(reply) => {
                 (client, id, CallOutcome::Nothing)
             }
-            Event::Answered { client, id, reply } if (self.is_uncertain)(reply) => {
+            Event::Answered { client, id, reply } if (self.meanings.is_uncertain)(reply) => {
                 (client, id, CallOutcome::Unknown)
             }
             _ => return self.histories.observe(event, view, report),

@@ -6,9 +6,9 @@ use crate::simulation::Simulation;
 use crate::store;
 use interregnum_core::Machine;
 use interregnum_core::NodeSet;
-use interregnum_sim::internal::{Profile, variant_classes};
-use interregnum_sim::scenario::{ChaosKind, Fault, NamedKind, Scenario, SocketFault, suggest_name};
+use interregnum_sim::scenario::{ChaosKind, Scenario, SocketFault, suggest_name};
 use interregnum_sim::system::NodeKind;
+use interregnum_sim::system::classes::variant_classes;
 use std::collections::BTreeSet;
 
 /// The default kinds of random faults. None of them damages a synced record or a clock.
@@ -100,12 +100,12 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     }
 
     fn all_classes(&self) -> Vec<&'static str> {
-        let mut classes = variant_classes(self).to_vec();
+        let mut classes = variant_classes::<M>(self.profile()).to_vec();
         classes.extend(self.service_classes());
         classes.extend(self.possible_socket_faults().iter().map(|fault| fault.class()));
-        classes.extend(Profile::of(self).own_kinds.iter().map(|kind| kind.class()));
+        classes.extend(self.profile().own_kinds.iter().map(|kind| kind.class()));
         if self.programs.as_ref().is_some_and(|programs| !programs.commands.is_empty()) {
-            classes.push(NamedKind::Command.class());
+            classes.push(ChaosKind::Command.class());
         }
         classes
     }
@@ -114,12 +114,12 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         let mut classes = self.service_classes().to_vec();
         let mut socket_faults = self.requests.socket_faults.clone();
         if self.requests.random_faults.is_none() {
-            let implied = Profile::of(self).implied_kinds;
-            socket_faults.extend(implied.iter().filter_map(|kind| kind.socket_fault()));
+            let implied = self.profile().implied_kinds;
+            socket_faults.extend(implied.iter().copied().filter_map(SocketFault::of));
         }
         classes.extend(socket_faults.iter().map(|fault| fault.class()));
         if self.requests.has_random_sigterms {
-            classes.push(Fault::SIGTERM);
+            classes.push(ChaosKind::SignalTerm.name());
         }
         classes
     }
@@ -184,6 +184,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
                 return Err("`random_changes` needs a call of `members`.".to_owned());
             }
         }
+        self.check_changing_kind()?;
         for fault in &self.requests.socket_faults {
             if !self.possible_socket_faults().contains(fault) {
                 return Err(format!(
@@ -192,7 +193,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
                 ));
             }
         }
-        let has_signals = Profile::of(self).own_kinds.contains(&NamedKind::SignalTerm);
+        let has_signals = self.profile().own_kinds.contains(&ChaosKind::SignalTerm);
         if self.requests.has_random_sigterms && !has_signals {
             return Err(
                 "`random_sigterms` needs nodes that run real programs. Remove the call.".to_owned()

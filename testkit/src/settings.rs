@@ -2,8 +2,8 @@
 
 use crate::simulation::Simulation;
 use interregnum_core::{Machine, Mixed, Span};
-use interregnum_sim::internal::{ExtraSetting, SettingValues};
 use interregnum_sim::scenario::Scenario;
+use interregnum_sim::system::extra_setting::{ExtraSetting, SettingValues};
 use std::ops::RangeInclusive;
 
 /// The type of a [setting](Simulation::setting): a [`Span`], or an unsigned integer.

@@ -3,12 +3,14 @@
 use crate::condition::Condition;
 use crate::coverage::Closure;
 use crate::frontend::{Conventions, Frontend, RustTest};
+use crate::members::{ChangingMembers, MemberFunctions};
 use crate::programs::ProgramNodes;
-use crate::reply_checks::{Model, ModelCheck, ReplyInvariant, ReplyTest};
+use crate::reply_checks::{Model, ModelCheck, Redirect, ReplyInvariant, ReplyMeanings, ReplyTest};
 use crate::requests::Requests;
 use crate::resolution::Resolved;
 use crate::settings::Settings;
-use crate::state_checks::{Cluster, Committed, Eventually, Goal, StateInvariant};
+use crate::state_checks::{Cluster, Eventually, Goal, StateInvariant};
+use interregnum_core::mixed::{AnyMachine, Erased};
 use interregnum_core::{
     Assertion, Machine, MachineData, NodeId, NodeSet, ProcessId, Span, WallTime,
 };
@@ -18,10 +20,12 @@ use interregnum_sim::check::{
     Check, CheckRule, ClientsServed, PlantedBug, Property, PropertyKind, RoleTimeline,
 };
 use interregnum_sim::cluster::OperatingSystem;
-use interregnum_sim::scenario::{MemberChange, Scenario, suggest_name};
-use interregnum_sim::system::{ChangeRequest, NewsMessage, NodeKind, SeamFinder, Workload};
+use interregnum_sim::scenario::{Scenario, suggest_name};
+use interregnum_sim::system::erased::{erase_check, erase_operating_system};
+use interregnum_sim::system::script::Script;
+use interregnum_sim::system::{NewsMessage, NodeKind, SeamFinder, Workload};
 use std::collections::BTreeMap;
-use std::fmt::{self, Debug};
+use std::fmt::{self, Debug, Display};
 use std::marker::PhantomData;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
@@ -31,15 +35,11 @@ type SlowLimit = fn(&interregnum_sim::system::Slowness) -> Span;
 pub(crate) type NewCall<M> = Arc<dyn Fn(Turn) -> <M as Machine>::Call + Send + Sync>;
 type NewConfig<M> =
     Box<dyn Fn(NodeId, NodeSet, &NodeKinds) -> <M as Machine>::Config + Send + Sync>;
-type NewCheck<M, F> = Box<dyn Fn(&Simulation<M, F>, &Scenario) -> Box<dyn Check<M>> + Send + Sync>;
+type AnyCheck = Box<dyn Check<AnyMachine>>;
+type NewCheck<M, F> = Box<dyn Fn(&Simulation<M, F>, &Scenario) -> AnyCheck + Send + Sync>;
 type NewWorkload<M> = Box<dyn Fn() -> Box<dyn Workload<M>> + Send + Sync>;
-type Role<M> = (&'static str, Arc<dyn Fn(&M) -> bool + Send + Sync>);
-
-/// The functions of [`Simulation::members`].
-pub(crate) struct MemberFunctions<M: Machine> {
-    pub(crate) committed: Committed<M>,
-    pub(crate) change_call: fn(ChangeRequest) -> Option<M::Call>,
-}
+type HasRole = Arc<dyn Fn(&AnyMachine) -> bool + Send + Sync>;
+type Role = (&'static str, HasRole);
 
 /// The nodes of each kind, for the configurations of [`Simulation::of_kind`].
 #[derive(Debug)]
@@ -69,6 +69,15 @@ impl NodeKinds {
     /// Returns the name and the nodes of each kind.
     pub fn iter(&self) -> impl Iterator<Item = (&'static str, NodeSet)> + Clone {
         self.0.iter().map(|kind| (kind.name, kind.nodes))
+    }
+
+    /// Returns the kinds with only these nodes.
+    pub(crate) fn among(&self, nodes: NodeSet) -> Self {
+        let mut kinds = self.0.clone();
+        for kind in &mut kinds {
+            kind.nodes = kind.nodes.intersection(nodes);
+        }
+        Self(kinds)
     }
 
     pub(crate) fn find(&self, name: &str) -> Result<&NodeKind, String> {
@@ -102,7 +111,7 @@ pub struct Turn {
 /// A second call of the same method replaces its value, or adds to its list. Kinds of nodes are numbered in the order of
 /// their calls.
 ///
-/// It is also a [`System`](interregnum_sim::system::System), so `register(simulation)` gives it to the command.
+/// `register(simulation)` gives it to the command.
 /// Tests leave out the second type parameter, which serves `interregnum --programs`.
 ///
 /// ```
@@ -139,6 +148,8 @@ pub struct Simulation<M: Machine, F = RustTest> {
     pub(crate) settings: Settings<M::Config>,
     /// Empty if all nodes run the same machine.
     pub(crate) node_kinds: NodeKinds,
+    /// The kinds as the test has added them, without spares. The nodes of each count from 0.
+    pub(crate) added_kinds: Vec<NodeKind>,
     pub(crate) is_ready: Option<fn(&M) -> bool>,
     /// The number of nodes that must stay ready, by the size of the cluster.
     pub(crate) kept_ready: Option<Box<dyn Fn(u8) -> u8 + Send + Sync>>,
@@ -150,6 +161,7 @@ pub struct Simulation<M: Machine, F = RustTest> {
     /// `None` if the members are fixed.
     pub(crate) membership: Option<MemberFunctions<M>>,
     pub(crate) requests: Requests,
+    pub(crate) script: Option<Script<AnyMachine>>,
     pub(crate) scenario_file: Option<PathBuf>,
     /// True if the faults of that file need not reach each rare case, nor catch each planted bug.
     pub(crate) is_regression: bool,
@@ -158,17 +170,17 @@ pub struct Simulation<M: Machine, F = RustTest> {
     /// The kinds and the count of each call of [`Self::needs_among`].
     pub(crate) shared_needs: Vec<(Vec<String>, u8)>,
     pub(crate) resolved: OnceLock<Resolved>,
-    pub(crate) connection_news: Option<NewsMessage<M>>,
+    pub(crate) connection_news: Option<Box<NewsMessage<AnyMachine>>>,
     /// `None` if the first failure ends the test.
     pub(crate) known_failures: Option<Vec<&'static str>>,
-    pub(crate) operating_system: Option<Arc<dyn OperatingSystem<M::Message>>>,
+    pub(crate) operating_system: Option<Arc<dyn OperatingSystem<Erased>>>,
     /// `None` unless some nodes run real programs.
-    pub(crate) programs: Option<ProgramNodes<M>>,
+    pub(crate) programs: Option<ProgramNodes>,
     /// `None` unless `service_faults` was called.
     pub(crate) named_service_faults: Option<Vec<&'static str>>,
     pub(crate) has_store: bool,
     pub(crate) wall_clock_start: Option<WallTime>,
-    pub(crate) seam_finder: Option<SeamFinder<M>>,
+    pub(crate) seam_finder: Option<SeamFinder<AnyMachine>>,
     pub(crate) has_ordered_links: bool,
     pub(crate) needs_all_nodes: bool,
     /// `None` if the random faults decide it.
@@ -181,7 +193,7 @@ pub struct Simulation<M: Machine, F = RustTest> {
     pub(crate) checks_of_full_recovery: Vec<NewCheck<M, F>>,
     /// The longest bound of a liveness property.
     pub(crate) calm_bound: Span,
-    pub(crate) roles: Vec<Role<M>>,
+    pub(crate) roles: Vec<Role>,
     pub(crate) clients: Option<(u32, NewCall<M>)>,
     pub(crate) local_clients: Option<NewCall<M>>,
     pub(crate) custom_workload: Option<NewWorkload<M>>,
@@ -194,6 +206,7 @@ pub struct Simulation<M: Machine, F = RustTest> {
     pub(crate) full_recovery: Option<(&'static Property, Span)>,
     pub(crate) is_refusal: ReplyTest<M>,
     pub(crate) is_uncertain: ReplyTest<M>,
+    pub(crate) redirect: Redirect<M>,
     pub(crate) is_read: fn(&M::Call) -> bool,
     pub(crate) bug_names: Vec<&'static str>,
     pub(crate) bugs: OnceLock<&'static [PlantedBug]>,
@@ -203,6 +216,11 @@ impl<M: Machine, F> Debug for Simulation<M, F> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("Simulation").field(&self.name).finish()
     }
+}
+
+pub(crate) fn role_timeline(name: &str, has_role: &HasRole) -> AnyCheck {
+    let has_role = Arc::clone(has_role);
+    Box::new(RoleTimeline::with_closure(name, move |machine: &AnyMachine| has_role(machine)))
 }
 
 /// Returns the name of a type in kebab-case, without its path and parameters.
@@ -279,6 +297,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
             config,
             settings: Settings::new(),
             node_kinds: NodeKinds(Vec::new()),
+            added_kinds: Vec::new(),
             is_ready: None,
             kept_ready: None,
             recovering_kinds: Vec::new(),
@@ -286,6 +305,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
             allows_any_size: false,
             membership: None,
             requests: Requests::default(),
+            script: None,
             scenario_file: None,
             is_regression: false,
             needed_nodes: BTreeMap::new(),
@@ -317,6 +337,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
             full_recovery: None,
             is_refusal: |_| false,
             is_uncertain: |_| false,
+            redirect: |_| None,
             is_read: |_| false,
             bug_names: Vec::new(),
             bugs: OnceLock::new(),
@@ -361,7 +382,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
 
     /// Lets computers answer for their crashed processes. `interregnum-tokio` calls this.
     pub fn operating_system(self, system: impl OperatingSystem<M::Message> + 'static) -> Self {
-        Self { operating_system: Some(Arc::new(system)), ..self }
+        Self { operating_system: Some(erase_operating_system(Box::new(system))), ..self }
     }
 
     /// Names a role such as `leader`. Faults can target it, and reports show which nodes had it.
@@ -372,20 +393,39 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         self.with_role(name, has_role)
     }
 
+    /// Names one [role](Self::role) for each value of a parameter, such as the leader of each shard. The value follows the name,
+    /// as in `leader-0` and `leader-1`.
+    pub fn role_for_each<P: Display + Send + Sync + 'static>(
+        mut self,
+        name: &str,
+        values: impl IntoIterator<Item = P>,
+        has_role: fn(&M, &P) -> bool,
+    ) -> Self {
+        for value in values {
+            let name = format!("{name}-{value}").leak();
+            self = self.with_role(name, move |machine| has_role(machine, &value));
+        }
+        self
+    }
+
     pub(crate) fn with_role(
         mut self,
         name: &'static str,
-        has_role: impl Fn(&M) -> bool + Copy + Send + Sync + 'static,
+        has_role: impl Fn(&M) -> bool + Send + Sync + 'static,
     ) -> Self {
         let is_kind = self.node_kinds.iter().any(|(kind, _)| kind == name);
         assert!(!is_kind, "two kinds or roles have the name `{name}`");
-        self.roles.push((name, Arc::new(has_role)));
+        let is_host = NodeKind::node_named(&self.node_kinds.0, name).is_some();
+        assert!(!is_host, "a role and a node have the name `{name}`; rename the role");
+        let has_role: HasRole = Arc::new(move |machine| machine.get().is_some_and(&has_role));
+        self.roles.push((name, Arc::clone(&has_role)));
         if self.conventions.sorts_roles {
             self.roles.sort_by_key(|(name, _)| *name);
-            // `System::checks` adds the timelines, once all roles are known.
+            // `DynSystem::checks` adds the timelines, once all roles are known.
             return self;
         }
-        self.check(move || RoleTimeline::with_closure(name, has_role))
+        self.checks.push(Box::new(move |_, _| role_timeline(name, &has_role)));
+        self
     }
 
     #[track_caller]
@@ -401,7 +441,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     /// [`Self::new`] shows the machine `Gossip`.
     ///
     /// ```
-    /// # use interregnum_gossip::Gossip;
+    /// # use interregnum_testkit::gossip::Gossip;
     /// # use interregnum_testkit::prelude::*;
     /// // The machine asks `cx.has_bug("accepts-lower-ids")` when it gets a message.
     /// Simulation::<Gossip>::new(3, |_, nodes| nodes)
@@ -435,7 +475,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     /// [`Self::new`] shows the machine `Gossip`.
     ///
     /// ```
-    /// # use interregnum_gossip::Gossip;
+    /// # use interregnum_testkit::gossip::Gossip;
     /// # use interregnum_testkit::prelude::*;
     /// Simulation::<Gossip>::new(3, |_, nodes| nodes)
     ///     .invariant("node 2 keeps its own id", (), |(), cluster| {
@@ -505,22 +545,39 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         M::Call: Eq,
         M::Reply: Ord,
     {
+        self.linearizable_by_key(|_| (), initial, apply)
+    }
+
+    /// Like [`Self::linearizable`], with one single copy for each key. `key` returns the only key that a call concerns, and
+    /// `initial` is the state of each key. The check then has far fewer orders to try.
+    pub fn linearizable_by_key<K: MachineData + Ord, S: MachineData + Ord>(
+        self,
+        key: fn(&M::Call) -> K,
+        initial: S,
+        apply: fn(&mut S, &M::Call) -> M::Reply,
+    ) -> Self
+    where
+        M::Call: Eq,
+        M::Reply: Ord,
+    {
         self.with_property(
             Invariant,
             "linearizable",
             "means that one order of the calls explains all replies",
             move |property, own, _| {
-                let model = Model { initial: initial.clone(), apply, is_read: own.is_read };
+                let model = Model { key, initial: initial.clone(), apply, is_read: own.is_read };
                 let is_local = F::has_local_calls(own);
-                Box::new(ModelCheck::new(
-                    property,
-                    model,
-                    own.is_refusal,
-                    own.is_uncertain,
-                    is_local,
-                ))
+                Box::new(ModelCheck::new(property, model, own.reply_meanings(), is_local))
             },
         )
+    }
+
+    pub(crate) const fn reply_meanings(&self) -> ReplyMeanings<M> {
+        ReplyMeanings {
+            is_refusal: self.is_refusal,
+            is_uncertain: self.is_uncertain,
+            redirect: self.redirect,
+        }
     }
 
     /// Requires that transactions on lists satisfy a model of isolation. `steps` returns the steps of a call, which
@@ -535,7 +592,8 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     ) -> Self {
         let demand = "means that the reads show no anomaly that the model forbids";
         self.with_property(Invariant, "isolated", demand, move |property, own, _| {
-            let decoder = TransactionDecoder::<M>::new(steps, reads, own.is_refusal);
+            let mut decoder = TransactionDecoder::<M>::new(steps, reads, own.is_refusal);
+            decoder.redirect = own.redirect;
             Box::new(Isolation::new(property, model, decoder, F::has_local_calls(own)))
         })
     }
@@ -548,7 +606,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     /// [`Self::new`] shows the machine `Gossip`.
     ///
     /// ```
-    /// # use interregnum_gossip::Gossip;
+    /// # use interregnum_testkit::gossip::Gossip;
     /// # use interregnum_testkit::prelude::*;
     /// Simulation::<Gossip>::new(3, |_, nodes| nodes)
     ///     .needs_all_nodes()
@@ -591,9 +649,14 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
             Goal::ForGood => ("must become true after the faults, and stay true", within.times(2)),
         };
         self.calm_bound = self.calm_bound.max(watched_time);
-        self.with_property(Liveness, name, demand, move |property, own, _| {
-            let committed = own.membership.as_ref().map(|functions| functions.committed);
-            Box::new(Eventually::new(property, (within, goal), Arc::clone(&holds), committed))
+        self.with_property(Liveness, name, demand, move |property, own, scenario| {
+            let changing = own.membership.as_ref().map(|functions| ChangingMembers {
+                among: scenario.possible_members(),
+                committed: Arc::clone(&functions.committed),
+            });
+            let holds = Arc::clone(&holds);
+            let advice = F::ADVICE_ON_HEALED_NODES;
+            Box::new(Eventually::new(property, within, goal, holds, changing, advice))
         })
     }
 
@@ -635,7 +698,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
             self.calm_bound = self.calm_bound.max(counts.bound.unwrap_or_default());
             self = self.declare(counts.property);
         }
-        self.checks.push(Box::new(move |_, _| new_check()));
+        self.checks.push(Box::new(move |_, _| erase_check(new_check())));
         self
     }
 
@@ -666,7 +729,8 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         let is_plain = self.closures.get(name) == Some(&Closure::Plain);
         let formula = if is_plain { Property::ONLY_CHECKED } else { demand };
         let property = Property::interned(kind, name, demand, formula);
-        self.checks.push(Box::new(move |own, scenario| new_check(property, own, scenario)));
+        self.checks
+            .push(Box::new(move |own, scenario| erase_check(new_check(property, own, scenario))));
         self.declare(property)
     }
 }
@@ -699,6 +763,12 @@ impl<M: Machine> Simulation<M> {
     /// Names the replies which promise that their call has no effect, now or later, such as "not the leader".
     pub fn refusals(self, is_refusal: fn(&M::Reply) -> bool) -> Self {
         Self { is_refusal, ..self }
+    }
+
+    /// Returns the node that a reply tells its client to ask instead, such as the leader or the owner of a key. It may be of any
+    /// kind. Such a reply is a [refusal](Self::refusals), too. A client follows it at once, but not two in a row.
+    pub fn redirects(self, redirect: fn(&M::Reply) -> Option<NodeId>) -> Self {
+        Self { redirect, ..self }
     }
 
     /// Names the replies without a result whose call may still take effect, such as a timeout.
@@ -798,7 +868,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         self.full_recovery = Some((property, within));
         self.checks.push(Box::new(move |_, _| Box::new(ClientsServed::new(property, within))));
         self.checks.push(Box::new(move |own, _| {
-            Box::new(ClientsServed::with_updates(property, within, own.is_read))
+            erase_check::<M>(Box::new(ClientsServed::with_updates(property, within, own.is_read)))
         }));
         self.declare(property)
     }
@@ -813,43 +883,12 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     ) -> Self {
         if let Some(&property) = self.properties.iter().find(|property| property.id == id) {
             self.checks_of_full_recovery.push(Box::new(move |own, _| {
-                new_check(property, own.full_recovery.map_or(Span::MAX, |(_, within)| within))
+                erase_check(new_check(
+                    property,
+                    own.full_recovery.map_or(Span::MAX, |(_, within)| within),
+                ))
             }));
         }
-        self
-    }
-}
-
-/// # Changes of members
-impl<M: Machine> Simulation<M> {
-    /// Adds `spares` nodes that are no members at first, and four random changes of the members.
-    ///
-    /// `committed` returns the newest members of which a node knows that they need no earlier ones. They come with a number
-    /// that is higher for later members, such as the index of their entry in a log.
-    ///
-    /// `change_call` returns the call for a change, or `None` if the protocol cannot make it. All present and wanted members get
-    /// this call again and again. It must have no effect once the members differ from `from`, and needs no reply.
-    #[doc(alias = "reconfiguration")]
-    pub fn members(
-        mut self,
-        spares: u8,
-        committed: fn(&M) -> (u64, NodeSet),
-        change_call: fn(ChangeRequest) -> Option<M::Call>,
-    ) -> Self {
-        self.requests.spares = Some(spares);
-        Self { membership: Some(MemberFunctions { committed, change_call }), ..self }
-    }
-
-    /// Sets the number of random changes. It needs [`Self::members`].
-    pub fn random_changes(mut self, count: u8) -> Self {
-        self.requests.random_changes = Some(count);
-        self
-    }
-
-    /// Lists changes. It needs [`Self::members`]. There are no random changes besides, unless [`Self::random_changes`]
-    /// asks for them.
-    pub fn changes(mut self, changes: impl IntoIterator<Item = MemberChange>) -> Self {
-        self.requests.changes.get_or_insert_default().extend(changes);
         self
     }
 }

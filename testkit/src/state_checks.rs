@@ -2,13 +2,13 @@
 
 use crate::blame::Blame;
 use crate::condition::{Condition, Evaluation, describe, evaluate};
+use crate::members::ChangingMembers;
 use interregnum_core::{LocalTime, Machine, NodeId, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{Check, Evidence, Failure, Property, PropertyCounts, Report, View};
 use interregnum_sim::cluster::CrashedStep;
 use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
-use interregnum_sim::internal::PropertyTime;
-use interregnum_sim::outcome::stored_text::HEALED_NODES_ADVICE;
+use interregnum_sim::cluster::property_time::PropertyTime;
 use std::fmt::{Debug, Display};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -30,6 +30,10 @@ impl<M: Machine> Clone for Cluster<'_, M> {
 impl<M: Machine> Copy for Cluster<'_, M> {}
 
 impl<'a, M: Machine> Cluster<'a, M> {
+    pub(crate) fn of_all(view: View<'a, M>) -> Self {
+        Self { view, visible: view.nodes(), crashed: None }
+    }
+
     /// Returns the state of a node, or `None` if it is down.
     #[must_use]
     pub fn get(self, node: NodeId) -> Option<&'a M> {
@@ -71,7 +75,7 @@ impl<'a, M: Machine> Cluster<'a, M> {
     ///
     /// # Examples
     /// ```
-    /// # use interregnum_gossip::Gossip;
+    /// # use interregnum_testkit::gossip::Gossip;
     /// # use interregnum_testkit::prelude::*;
     /// Simulation::<Gossip>::new(3, |_, nodes| nodes)
     ///     .needs_all_nodes()
@@ -206,7 +210,7 @@ where
     }
 
     fn after_step(&mut self, process: ProcessId, view: View<'_, M>, report: &mut Report) {
-        self.judge(process, Cluster { view, visible: view.nodes(), crashed: None }, report);
+        self.judge(process, Cluster::of_all(view), report);
     }
 
     fn after_crashed_step(&mut self, step: CrashedStep, view: View<'_, M>, report: &mut Report) {
@@ -222,9 +226,6 @@ where
         vec![self.counts.clone()]
     }
 }
-
-/// A function that returns the newest members that a node knows, after their version.
-pub(crate) type Committed<M> = fn(&M) -> (u64, NodeSet);
 
 /// The time for which a condition must be true after the faults.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -247,17 +248,21 @@ pub(crate) struct Eventually<M, F> {
     /// What the closure said when it was last false.
     blame: Option<Blame>,
     /// `None` if the members are fixed.
-    committed: Option<Committed<M>>,
-    /// The newest result of `committed`. During a change, the calm phase also heals nodes that leave or never join.
+    changing: Option<ChangingMembers<M>>,
+    /// The newest members that a node has known. During a change, the calm phase also heals nodes that leave or never join.
     members: Option<(u64, NodeSet)>,
+    /// Follows a failure if the calm phase has not healed all nodes.
+    advice: &'static str,
 }
 
 impl<M: Machine, F: Fn(Cluster<'_, M>) -> bool> Eventually<M, F> {
     pub(crate) const fn new(
         property: &'static Property,
-        (within, goal): (Span, Goal),
+        within: Span,
+        goal: Goal,
         holds: Arc<F>,
-        committed: Option<Committed<M>>,
+        changing: Option<ChangingMembers<M>>,
+        advice: &'static str,
     ) -> Self {
         let counts = PropertyCounts { bound: Some(within), ..PropertyCounts::new(property) };
         let active = NodeSet::EMPTY;
@@ -269,8 +274,9 @@ impl<M: Machine, F: Fn(Cluster<'_, M>) -> bool> Eventually<M, F> {
             active,
             true_at: None,
             blame: None,
-            committed,
+            changing,
             members: None,
+            advice,
         }
     }
 
@@ -280,8 +286,12 @@ impl<M: Machine, F: Fn(Cluster<'_, M>) -> bool> Eventually<M, F> {
             return;
         }
         let Some((since, healed)) = self.calm else { return };
-        let members = self.members.map(|(_, members)| members.intersection(healed));
-        let visible = members.filter(|members| !members.is_empty()).unwrap_or(healed);
+        let mut visible = healed;
+        if let (Some(changing), Some((_, members))) = (&self.changing, self.members)
+            && !members.intersection(healed).is_empty()
+        {
+            visible = healed.difference(changing.among.difference(members));
+        }
         let cluster = Cluster { view, visible, crashed: None };
         let took = view.now().since(since);
         let bound = self.counts.bound.unwrap_or_default();
@@ -325,7 +335,7 @@ impl<M: Machine, F: Fn(Cluster<'_, M>) -> bool> Eventually<M, F> {
                 );
             }
             if visible != view.nodes() {
-                description += &format!(", on the healed nodes {visible}{HEALED_NODES_ADVICE}");
+                description += &format!(", on the healed nodes {visible}{}", self.advice);
             }
             let mut nodes = NodeSet::EMPTY;
             if let Some(blame) = self.blame.take() {
@@ -343,8 +353,8 @@ impl<M: Machine, F: Fn(Cluster<'_, M>) -> bool + Send + Sync> Check<M> for Event
     }
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
-        if let Event::Calm { core } = event {
-            self.calm = (!core.is_empty()).then_some((view.now(), *core));
+        if let Event::Calm { healed } = event {
+            self.calm = (!healed.is_empty()).then_some((view.now(), *healed));
             self.judge(view, false, report);
         }
     }
@@ -354,7 +364,7 @@ impl<M: Machine, F: Fn(Cluster<'_, M>) -> bool + Send + Sync> Check<M> for Event
     }
 
     fn after_step(&mut self, process: ProcessId, view: View<'_, M>, report: &mut Report) {
-        let known = self.committed.and_then(|committed| view.machine(process).map(committed));
+        let known = self.changing.as_ref().and_then(|it| (it.committed)(view.machine(process)?));
         self.members = self.members.max(known);
         if self.calm.is_some() {
             self.active.insert(process.node);

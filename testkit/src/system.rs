@@ -1,47 +1,74 @@
 //! A [`Simulation`] as a system of the simulator.
 
 use crate::failures::describes;
-use crate::frontend::Frontend;
-use crate::simulation::{NodeKinds, Simulation};
-use interregnum_core::WallTime;
-use interregnum_sim::check::RoleTimeline;
-use interregnum_sim::cluster::{NodeCommand, OperatingSystem, Readiness, RealPrograms};
-use interregnum_sim::internal::{ExtraSetting, Profile, PropertyTime};
+use crate::frontend::{Frontend, SetupOf};
+use crate::simulation::{NodeKinds, Simulation, role_timeline};
+use interregnum_core::mixed::{AnyMachine, MixedConfig};
+use interregnum_sim::cluster::property_time::PropertyTime;
+use interregnum_sim::cluster::{Readiness, RealPrograms};
 use interregnum_sim::prelude::*;
-use interregnum_sim::scenario::{ExpectedResult, Scenario, SeamTrigger, to_formatted_json};
-use interregnum_sim::system::{
-    NewsMessage, NodeKind, RandomSettings, SeamFinder, SlowService, Slowness,
+use interregnum_sim::registry::{Parts, Registrable};
+use interregnum_sim::scenario::{ExpectedResult, Scenario, to_formatted_json};
+use interregnum_sim::system::encoding::Encoding;
+use interregnum_sim::system::erased::{
+    DynSystem, ErasedSystem, erase_check, erase_encoding, erase_workload,
 };
+use interregnum_sim::system::profile::Profile;
+use interregnum_sim::system::{NodeKind, ProgramPlan, RandomSettings, SlowService, Slowness};
 use serde_json::Value;
 use std::sync::Arc;
 
-impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
-    type Process = M;
-    type Settings = F::Settings;
-    type Load = F::Load;
+impl<M: Machine, F: Frontend<M>> Registrable for Simulation<M, F> {
+    type Machine = M;
+    type System = ErasedSystem<F::Settings, F::Load>;
 
-    const ID: &'static str = F::ID;
-    const ABOUT: &'static str = F::ABOUT;
-    const SEAMS: &'static [&'static str] = F::SEAMS;
+    fn into_system(self) -> Self::System {
+        ErasedSystem(Box::new(self))
+    }
 
-    fn seam(event: &Event<'_, M>) -> Option<&'static str> {
-        match event {
-            Event::Sent { .. } => Some(SeamTrigger::SEND),
-            Event::Replied { .. } => Some(SeamTrigger::REPLY),
-            _ => None,
+    fn add_encoding(parts: &mut Parts<Self::System>, encoding: Arc<dyn Encoding<M>>) {
+        parts.encodings.push(erase_encoding(encoding));
+    }
+
+    fn register(parts: Parts<Self::System>) -> Box<dyn AnySystem> {
+        F::register(parts)
+    }
+}
+
+impl<M: Machine, F: Frontend<M>> DynSystem<F::Settings, F::Load> for Simulation<M, F> {
+    fn description(&self) -> Description<'_> {
+        let resolved = self.resolved();
+        Description {
+            id: Some(self.name),
+            about: Some(F::ABOUT),
+            needs_clients: F::has_clients(self),
+            node_kinds: &resolved.node_kinds,
+            message_classes: resolved.listed_classes,
+            seams: F::SEAMS,
+            service_faults: resolved.drawn_classes,
+            has_old_replies: self.conventions.has_old_replies,
+            extra_settings: &self.settings.declared,
+            assumptions: resolved.scenario.as_ref().ok(),
+            default_workload: self.programs.as_ref().map(|programs| &programs.default_workload),
+            ..Description::default()
         }
     }
 
-    fn listed_classes(&self) -> &'static [&'static str] {
-        self.resolved().listed_classes
-    }
-
-    fn has_old_replies(&self) -> bool {
-        self.conventions.has_old_replies && !self.has_ordered_links
-    }
-
-    fn extra_settings(&self) -> &[ExtraSetting] {
-        &self.settings.declared
+    fn hosting(&self) -> Hosting<'_, AnyMachine> {
+        let real_programs = self.programs.as_ref().map(|programs| &*programs.support as _);
+        Hosting {
+            has_ordered_links: self.has_ordered_links,
+            connection_news: self.connection_news.as_deref(),
+            has_local_calls: F::has_local_calls(self),
+            wall_clock_start: self.wall_clock_start,
+            profile: self.profile(),
+            operating_system: self.operating_system.as_ref(),
+            real_programs,
+            program_outputs: real_programs.map(RealPrograms::outputs),
+            seam_finder: self.seam_finder,
+            message_bytes: |message| M::message_bytes(message.typed()),
+            script: self.script.as_ref(),
+        }
     }
 
     fn vary(&self, random_settings: &mut RandomSettings) {
@@ -50,83 +77,24 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
         }
     }
 
-    fn assumptions(&self) -> Option<&Scenario> {
-        self.resolved().scenario.as_ref().ok()
+    fn programs(&self, setup: &SetupOf<'_, M, F>) -> ProgramPlan {
+        ProgramPlan {
+            nodes: self.nodes_with_programs(setup.scenario.cluster.nodes),
+            commands: self.commands_of(setup.scenario.cluster.nodes),
+            may_spare_clients: F::may_spare_clients(setup),
+            needs_warm_up: F::needs_warm_up(self, setup),
+        }
     }
 
-    fn service_faults(&self) -> &'static [&'static str] {
-        self.resolved().drawn_classes
-    }
-
-    fn seam_finder(&self) -> SeamFinder<M> {
-        self.seam_finder.unwrap_or(Self::seam)
-    }
-
-    fn has_local_calls(&self) -> bool {
-        F::has_local_calls(self)
-    }
-
-    fn operating_system(&self) -> Option<Arc<dyn OperatingSystem<M::Message>>> {
-        self.operating_system.clone()
-    }
-
-    fn real_programs(&self) -> Option<&dyn RealPrograms<M>> {
-        Some(&*self.programs.as_ref()?.support)
-    }
-
-    fn program_nodes(&self, setup: &Setup<'_, Self>) -> NodeSet {
-        self.nodes_with_programs(setup.scenario.cluster.nodes)
-    }
-
-    fn needs_warm_up(&self, setup: &Setup<'_, Self>) -> bool {
-        F::needs_warm_up(self, setup)
-    }
-
-    fn may_spare_clients(&self, setup: &Setup<'_, Self>) -> bool {
-        F::may_spare_clients(setup)
-    }
-
-    fn commands(&self, setup: &Setup<'_, Self>) -> Vec<NodeCommand> {
-        self.commands_of(setup.scenario.cluster.nodes)
-    }
-
-    fn max_repeated_runs(&self, _: &str) -> u32 {
-        Profile::of(self).reduction.max_runs
-    }
-
-    fn wall_clock_start(&self) -> Option<WallTime> {
-        self.wall_clock_start
-    }
-
-    fn connection_news(&self) -> Option<NewsMessage<M>> {
-        self.connection_news
-    }
-
-    fn node_kinds(&self) -> Vec<NodeKind> {
-        self.resolved().node_kinds.clone()
-    }
-
-    fn default_workload(&self) -> serde_json::Map<String, Value> {
-        self.programs.as_ref().map(|programs| programs.default_workload.clone()).unwrap_or_default()
-    }
-
-    fn readiness(&self, setup: &Setup<'_, Self>) -> Option<Readiness<M>> {
+    fn readiness(&self, setup: &SetupOf<'_, M, F>) -> Option<Readiness<AnyMachine>> {
         self.readiness_in(setup.scenario)
-    }
-
-    fn system_id(&self) -> &'static str {
-        self.name
-    }
-
-    fn needs_clients(&self) -> bool {
-        F::has_clients(self)
     }
 
     fn service(&self) -> Option<&'static Property> {
         F::SERVICE.or(self.full_recovery.map(|(property, _)| property))
     }
 
-    fn recovers_fully(&self, _: &Setup<'_, Self>) -> Option<FullRecovery> {
+    fn recovers_fully(&self, _: &SetupOf<'_, M, F>) -> Option<FullRecovery> {
         let (_, within) = self.full_recovery?;
         let roles = &self.resolved().target_words[self.node_kinds.0.len()..];
         Some(FullRecovery::within(within, roles).stated_by_test())
@@ -140,28 +108,31 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
             .any(|text| describes(text, failure.property.id, &failure.what, &ids))
     }
 
-    fn slow_service(&self, _: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {
+    fn slow_service(&self, _: &SetupOf<'_, M, F>, slowness: &Slowness) -> Option<SlowService> {
         let (property, within) = self.slow_service?;
         Some(SlowService::within(property, within(slowness)))
-    }
-
-    fn has_ordered_links(&self) -> bool {
-        self.has_ordered_links
     }
 
     fn properties(&self) -> Vec<Property> {
         self.properties.iter().copied().chain(F::PROPERTIES).copied().collect()
     }
 
-    fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<M>, Vec<Mistake>> {
+    fn deploy(&self, setup: &SetupOf<'_, M, F>) -> Result<Deployment<AnyMachine>, Vec<Mistake>> {
         if let Err(contradictions) = &self.resolved().scenario {
             return Err(vec![Mistake::new("system", contradictions.clone())]);
         }
         let count = setup.scenario.cluster.nodes;
-        let founders = setup.scenario.founders();
-        if !self.node_kinds.0.is_empty() && (self.membership.is_some() || self.allows_any_size) {
-            let message = "a test with kinds of nodes can have neither `members` nor `any_size`";
+        if !self.node_kinds.0.is_empty() && self.allows_any_size {
+            let message = "a test with kinds of nodes cannot have `any_size`";
             return Err(vec![Mistake::new("cluster.nodes", message)]);
+        }
+        if let (Some(kind), Some(nodes)) = (self.changing_kind(), self.requests.possible_members)
+            && (setup.scenario.possible_members() != nodes
+                || Some(setup.scenario.members().spares) != self.requests.spares)
+        {
+            let message = format!("the test has fixed the nodes and the spares of `{kind}`");
+            let mistake = Mistake::new("workload.members", message);
+            return Err(vec![mistake.with_help("leave out `spares` and `among`")]);
         }
         if let Some(Readiness { kinds, at_least, .. }) = self.readiness_in(setup.scenario)
             && at_least > 0
@@ -177,17 +148,18 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
             return Err(vec![mistake.with_help(help_with_size(&self.node_kinds, F::SOURCE))]);
         }
         Ok(Deployment::one_each(count, |node| {
-            let mut config = (self.config)(node, founders, &self.node_kinds);
-            self.settings.apply(setup.scenario, &mut config);
-            config
+            MixedConfig::erasing::<M>(self.config_of(node, setup.scenario))
         }))
     }
 
-    fn workload(&self, setup: &Setup<'_, Self>) -> Result<Box<dyn Workload<M>>, Vec<Mistake>> {
-        F::workload(self, setup)
+    fn workload(
+        &self,
+        setup: &SetupOf<'_, M, F>,
+    ) -> Result<Box<dyn Workload<AnyMachine>>, Vec<Mistake>> {
+        F::workload(self, setup).map(erase_workload)
     }
 
-    fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<M>>> {
+    fn checks(&self, setup: &SetupOf<'_, M, F>) -> Vec<Box<dyn Check<AnyMachine>>> {
         let mut checks: Vec<_> =
             self.checks.iter().map(|new_check| new_check(self, setup.scenario)).collect();
         if self.full_recovery.is_some() {
@@ -195,11 +167,10 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
                 checks.push(new_check(self, setup.scenario));
             }
         }
-        checks.extend(F::checks(self, setup));
+        checks.extend(F::checks(self, setup).into_iter().map(erase_check));
         if self.conventions.sorts_roles {
             for (name, has_role) in &self.roles {
-                let has_role = Arc::clone(has_role);
-                checks.push(Box::new(RoleTimeline::with_closure(name, move |it: &M| has_role(it))));
+                checks.push(role_timeline(name, has_role));
             }
         }
         checks.push(Box::new(Declared {
@@ -211,11 +182,11 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
         checks
     }
 
-    fn tolerance(&self, setup: &Setup<'_, Self>) -> Tolerance {
+    fn tolerance(&self, setup: &SetupOf<'_, M, F>) -> Tolerance {
         let mut tolerance = Tolerance::of(self.resolved().fault_kinds);
         let has_default_faults = setup.scenario.chaos.as_ref().is_some_and(|it| it.kinds.is_none());
         if self.conventions.tolerates_listed_kinds && !has_default_faults {
-            tolerance.kinds = ChaosKind::ALL;
+            tolerance.kinds = ChaosKind::GENERAL;
         }
         // Any node may tear a write, because that destroys only what the node overwrites. Only a minority of each kind may lose other data.
         use ChaosKind::*;
@@ -232,7 +203,7 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
         let mut rate_ppm = setup.scenario.clocks.rate_ppm;
         if rate_ppm == 0 {
             // A file with exact clocks must not lift the test's limit on faults of clocks.
-            rate_ppm = self.assumptions().map_or(0, |assumed| assumed.clocks.rate_ppm);
+            rate_ppm = self.description().assumptions.map_or(0, |assumed| assumed.clocks.rate_ppm);
         }
         if let Some(usual_ppm) = self.conventions.clock_rate_ppm {
             tolerance.clock_rate_ppm = usual_ppm.max(rate_ppm);
@@ -242,20 +213,25 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
         tolerance
     }
 
-    fn core(&self, setup: &Setup<'_, Self>, view: View<'_, M>) -> SufficientSets {
-        self.core_of(setup.scenario.founders(), view)
+    fn core(&self, setup: &SetupOf<'_, M, F>, view: View<'_, AnyMachine>) -> SufficientSets {
+        self.core_of(without_spares(setup.scenario), view)
     }
 
-    fn serving(&self, setup: &Setup<'_, Self>, view: View<'_, M>) -> SufficientSets {
+    fn serving(
+        &self,
+        setup: &SetupOf<'_, M, F>,
+        _: NodeSet,
+        view: View<'_, AnyMachine>,
+    ) -> SufficientSets {
         let mut sets = self.core(setup, view);
         if self.full_recovery.is_some()
-            && !Profile::of(self).waits_until_ready
+            && !self.profile().waits_until_ready
             && let Some(readiness) = self.readiness_in(setup.scenario)
         {
             // A node may need a majority of others to become ready. A real program only needs time for its start.
             for node in readiness.among.iter() {
                 let _time = PropertyTime::begin(node, view);
-                if !view.machine(ProcessId::main(node)).is_some_and(readiness.is_ready) {
+                if !view.machine(ProcessId::main(node)).is_some_and(&readiness.is_ready) {
                     sets.among.remove(node);
                 }
             }
@@ -263,11 +239,11 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
         sets
     }
 
-    fn membership(&self) -> Option<&dyn Membership<M>> {
+    fn membership(&self) -> Option<&dyn Membership<AnyMachine>> {
         self.membership.is_some().then_some(self)
     }
 
-    fn calm_bound(&self, setup: &Setup<'_, Self>) -> Span {
+    fn calm_bound(&self, setup: &SetupOf<'_, M, F>) -> Span {
         self.calm_bound.max(self.min_calm_time()).max(F::calm_bound(setup))
     }
 
@@ -275,7 +251,7 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
         self.resolved().target_words
     }
 
-    fn resolve(&self, role: &str, _: Option<&Value>, view: View<'_, M>) -> Vec<ProcessId> {
+    fn resolve(&self, role: &str, _: Option<&Value>, view: View<'_, AnyMachine>) -> Vec<ProcessId> {
         let Some((_, has_role)) = self.roles.iter().find(|(name, _)| *name == role) else {
             let kind = self.node_kinds.iter().filter(|(name, _)| *name == role);
             return kind.flat_map(|(_, nodes)| nodes.iter()).map(ProcessId::main).collect();
@@ -290,7 +266,10 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
         holders
     }
 
-    fn only_simulated(&self, setup: &Setup<'_, Self>) -> Option<String> {
+    fn only_simulated(&self, setup: &SetupOf<'_, M, F>) -> Option<String> {
+        if setup.scenario.script.is_some() {
+            return Some("no script can drive real processes".to_owned());
+        }
         setup.mutant.map(|_| "real processes have no planted bugs".to_owned())
     }
 
@@ -301,26 +280,32 @@ impl<M: Machine, F: Frontend<M>> System for Simulation<M, F> {
     }
 }
 
-impl<M: Machine, F: Frontend<M>> Membership<M> for Simulation<M, F> {
-    fn change_call(&self, request: ChangeRequest) -> Option<M::Call> {
-        (self.membership.as_ref()?.change_call)(request)
-    }
-
-    fn members(&self, view: View<'_, M>) -> Option<(u64, NodeSet)> {
-        let running = view.processes().filter_map(|process| view.machine(process));
-        running.map(self.membership.as_ref()?.committed).max_by_key(|(version, _)| *version)
-    }
-
-    fn core_of(&self, members: NodeSet, _: View<'_, M>) -> SufficientSets {
-        let at_least = if self.needs_all_nodes { members.len() } else { members.len() / 2 + 1 };
-        SufficientSets { among: members, at_least, hub: false }
-    }
-}
-
 impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
+    pub(crate) const fn profile(&self) -> &'static Profile {
+        match (&self.programs, &self.operating_system) {
+            (Some(_), _) => &Profile::PROGRAMS,
+            (None, Some(_)) => &Profile::TOKIO,
+            (None, None) => &Profile::MACHINES,
+        }
+    }
+
+    /// Returns the configuration of a node in this scenario.
+    #[doc(hidden)]
+    pub fn config_of(&self, node: NodeId, scenario: &Scenario) -> M::Config {
+        let mut config = (self.config)(node, without_spares(scenario), &self.node_kinds);
+        self.settings.apply(scenario, &mut config);
+        config
+    }
+
+    /// Returns the kinds of nodes, for a frontend that describes the system by them.
+    #[doc(hidden)]
+    pub fn kinds_of_nodes(&self) -> &[NodeKind] {
+        &self.resolved().node_kinds
+    }
+
     /// Returns the time for which healed nodes run at least, so that invariants see their recovery, and the late writes of a store.
     fn min_calm_time(&self) -> Span {
-        if Profile::of(self).waits_until_ready {
+        if self.profile().waits_until_ready {
             return self.conventions.min_calm_time_of_programs;
         }
         Span::millis(if self.service_classes().is_empty() { 500 } else { 2100 })
@@ -330,7 +315,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         self.node_kinds.0.first().map_or(NodeSet::first(scenario.cluster.nodes), |kind| kind.nodes)
     }
 
-    pub(crate) fn readiness_in(&self, scenario: &Scenario) -> Option<Readiness<M>> {
+    pub(crate) fn readiness_in(&self, scenario: &Scenario) -> Option<Readiness<AnyMachine>> {
         let is_ready = self.is_ready.or(self.kept_ready.is_some().then_some(|_| true))?;
         let mut kinds = Vec::new();
         for (name, nodes) in self.node_kinds.iter() {
@@ -345,6 +330,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         let size = kinds.iter().map(|nodes| nodes.len()).min().unwrap_or(0);
         let size = u8::try_from(size).unwrap_or(u8::MAX);
         let kept_count = self.kept_ready.as_ref().map_or(0, |count_of| count_of(size));
+        let is_ready = move |machine: &AnyMachine| machine.get().is_some_and(is_ready);
         let mut readiness = Readiness::new(among, is_ready, kept_count.into());
         readiness.kinds = kinds;
         Some(readiness)
@@ -357,7 +343,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         let own = self.resolved().scenario.clone().unwrap_or_else(|_| Scenario::new(self.name));
         let mut scenario = Scenario { mutant: Some(id.clone()), ..own };
         scenario.expect.observed = ExpectedResult::Violated;
-        scenario.workload.extend(self.default_workload());
+        scenario.workload.extend(self.description().default_workload.cloned().unwrap_or_default());
         PlantedBug {
             id: id.leak(),
             bug: name,
@@ -372,6 +358,10 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
             search: None,
         }
     }
+}
+
+fn without_spares(scenario: &Scenario) -> NodeSet {
+    NodeSet::first(scenario.cluster.nodes).difference(scenario.spares())
 }
 
 /// Returns the help for a scenario with a wrong number of nodes.
@@ -393,12 +383,17 @@ struct Declared {
     is_settled: bool,
 }
 
-impl<M: Machine> Check<M> for Declared {
+impl Check<AnyMachine> for Declared {
     fn interest(&self) -> EventKinds {
         EventKinds::of(&[EventKind::Calm, EventKind::Fired, EventKind::Asked])
     }
 
-    fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, _: &mut Report) {
+    fn observe(
+        &mut self,
+        event: &Event<'_, AnyMachine>,
+        view: View<'_, AnyMachine>,
+        _: &mut Report,
+    ) {
         if let Event::Calm { .. } = event {
             self.calm_at = Some(view.now());
         }

@@ -8,7 +8,7 @@ use crate::interrupts::keeping_message;
 use crate::programs::ENDS_AT_START;
 use crate::requests::Requests;
 use interregnum_core::Machine;
-use interregnum_sim::campaign::shrink::Effort;
+use interregnum_sim::campaign::reduction::Effort;
 use interregnum_sim::campaign::{Campaign, RepeatedRuns, Seeds, parse_seed};
 use interregnum_sim::check::common::{PROGRAMS_RUN, REPEATABLE};
 use interregnum_sim::check::planted_bugs::DEVIATIONS;
@@ -89,7 +89,7 @@ impl<M: Machine> Simulation<M> {
     /// [`Self::new`] shows the machine `Gossip`.
     ///
     /// ```
-    /// # use interregnum_gossip::Gossip;
+    /// # use interregnum_testkit::gossip::Gossip;
     /// # use interregnum_testkit::prelude::*;
     /// Simulation::<Gossip>::new(3, |_, nodes| nodes)
     ///     .invariant("each id belongs to a node", (), |(), cluster| {
@@ -290,7 +290,7 @@ impl Test<'_> {
         }
         warn_if_missed(choice, &coverage);
         for note in coverage.notes() {
-            warn(&format!("has a note {note}"));
+            warn(&format!("has a note: {note}"));
         }
         print!("{}{}", coverage.summary(scenario), failures.lines());
         if let Some(time) = self.system.take_processor_time() {
@@ -394,7 +394,8 @@ impl Test<'_> {
     fn find(
         &self,
         loaded: &LoadedScenario,
-        (seeds, verify): (Seeds, RepeatedRuns),
+        seeds: Seeds,
+        verify: RepeatedRuns,
         mut is_wanted: impl FnMut(&Outcome) -> bool,
     ) -> Result<Option<Outcome>, String> {
         let campaign = Campaign { prepared: &*loaded.prepared, seeds, verify };
@@ -429,7 +430,7 @@ impl Test<'_> {
         };
         let mut coverage = Coverage::new(seeds.first, &self.closures, self.socket_faults);
         let mut failures = Failures::new(self.known.as_deref().unwrap_or_default());
-        self.find(loaded, (seeds, verify), |outcome| {
+        self.find(loaded, seeds, verify, |outcome| {
             if coverage.add(scenario, outcome) == Verdict::Failed {
                 failures.add(scenario, outcome);
             }
@@ -456,7 +457,8 @@ impl Test<'_> {
                     loaded,
                     first,
                     failures.known,
-                    (self.effort, &self.pool),
+                    self.effort,
+                    &self.pool,
                 ));
             }
             if self.known.is_some() {
@@ -473,7 +475,7 @@ impl Test<'_> {
         let mut events = 0;
         let mut dropped = 0;
         let mut early_end = None;
-        let caught = self.find(&loaded, (seeds, RepeatedRuns::Failed), |outcome| {
+        let caught = self.find(&loaded, seeds, RepeatedRuns::Failed, |outcome| {
             events += outcome.events;
             has_acted |= outcome.counts.contains_key(DEVIATIONS);
             let is_dropped =

@@ -41,12 +41,12 @@ fn a_gap_that_is_open_at_the_end_breaks_a_limit_but_cannot_keep_one() {
         "is 1s, expected at most 900ms",
     );
     assert_ends(&scenario(json!({ "time_without_leader": "2s" })), Exit::Inconclusive, open);
-    // The count follows the gap into the calm phase, in which the first node waits for 300 ms.
     assert_ends(
-        &scenario(json!({ "max_ms_without_leader": 1_200 })),
+        &scenario(json!({ "max_ms_without_leader": 900 })),
         Exit::Failed,
-        ": 1300, expected at most 1200",
+        ": 1000, expected at most 900",
     );
+    assert_ends(&scenario(json!({ "max_ms_without_leader": 1_200 })), Exit::Inconclusive, open);
     assert_ends(&scenario(json!({ "longest_outage": "2s" })), Exit::Inconclusive, open);
     assert_ends(&scenario(json!({ "failovers": 0 })), Exit::Inconclusive, open);
 }
@@ -65,7 +65,7 @@ fn a_measure_without_a_value_cannot_keep_a_limit() {
         "expect": { "at_least": { "time_with_service": "99%" } },
     });
     assert_ends(&rare, Exit::Inconclusive, "the clients call too rarely");
-    assert!(!run(&rare).values.contains_key("longest_outage"));
+    assert_eq!(run(&rare).values["longest_outage"], 0);
 }
 
 #[test]
@@ -85,7 +85,7 @@ fn a_rolling_restart_stops_each_node_once() {
     assert_eq!(stops(&rolling(json!("in-turn"), "12s")), ["n0 2000", "n1 4000", "n2 6000"]);
     assert_eq!(
         stops(&rolling(json!({ "in-turn": { "nodes": [2, 1] } }), "12s")),
-        ["n1 2000", "n2 4000"]
+        ["n2 2000", "n1 4000"]
     );
     assert_ends(&rolling(json!("in-turn"), "6s"), Exit::Usage, "would get its turn at 6s");
 }
@@ -136,7 +136,8 @@ fn a_standstill_includes_the_restoring_and_a_pause_that_the_job_waits_for() {
     let crash = json!({ "at": "6s", "crash": { "target": { "node": 1 } } });
     let restoring = |takes: &str| json!({ "step": "200ms", "checkpoint_takes": takes });
     let added = recovery_ms(restoring("2s"), crash.clone()) - recovery_ms(restoring("0s"), crash);
-    assert!((1_700..2_300).contains(&added), "{added}");
+    // Each standstill includes a part of the step that the crash has interrupted.
+    assert!((1_700..2_500).contains(&added), "{added}");
     let pause = json!({ "at": "6s", "for": "3s", "pause": { "target": "all" } });
     let paused = recovery_ms(json!({ "step": "1s" }), pause);
     assert!((1_800..3_600).contains(&paused), "{paused}");

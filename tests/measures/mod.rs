@@ -1,5 +1,6 @@
 //! Proves the measures: by relations between runs, and by a second computation from the trace.
 
+mod drawn;
 mod limits;
 mod naive;
 mod relations;
@@ -8,6 +9,7 @@ mod standby;
 use crate::fixtures::{Folder, json_of};
 use crate::support;
 use interregnum::{Exit, Program, builtin};
+use interregnum_sim::measure::table::{MEASURES, Topic};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -41,18 +43,24 @@ fn subjects() -> Vec<Subject> {
         subject("election", clients, json!("leader"), json!({ "node": 2 })),
         subject(
             "leadership",
-            json!({ "settings": { "clients": 1 }, "workload": { "roles": 1, "leaves": "0%", "pause": "20ms", "watchers": 0 } }),
+            // With this beat, the first holder is not on node 0, which has the store.
+            json!({ "settings": { "clients": 1, "beat": "100ms" }, "workload": { "roles": 1, "leaves": "0%", "pause": "20ms", "watchers": 0 } }),
             json!(["holder", "holder-service"]),
             json!({ "random": 1, "other_than": ["holder", "log-leader", { "node": 0 }] }),
         ),
         subject(
             "recovery",
-            json!({ "cluster": { "nodes": 5 }, "settings": { "ranks": 3, "step": "100ms", "keepers": 3 } }),
+            json!({ "cluster": { "nodes": 5 }, "settings": { "ranks": 3, "step": "100ms", "step_spread": "10%", "keepers": 3 } }),
             json!({ "node": 1 }),
             json!({ "node": 4 }),
         ),
         subject("standby", json!({}), json!("leader"), json!({ "node": 2 })),
     ]
+}
+
+/// Returns the number of measures that apply without load. The tests of load compare the others with queueing theory.
+fn count_without_load() -> usize {
+    MEASURES.iter().filter(|measure| measure.topic != Topic::Load).count()
 }
 
 fn merged(mut scenario: Value, fields: &Value) -> Value {

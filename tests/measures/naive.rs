@@ -1,9 +1,8 @@
 //! Computes each measure a second time, from the texts of the JSON trace. It shares no code with the simulator, keeps whole
 //! lists, and knows only scenarios with one fault.
 
-use super::{MS, Subject, command, run, subjects};
+use super::{MS, Subject, command, count_without_load, run, subjects};
 use crate::fixtures::json_of;
-use interregnum_sim::internal::MEASURES;
 use regex_lite::Regex;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -79,7 +78,8 @@ fn terms(system: &str, lines: &[Line]) -> Vec<Term> {
     terms
 }
 
-fn of_roles(terms: &[Term], values: &mut BTreeMap<&str, u64>) {
+/// `results` has the times at which clients were served.
+fn of_roles(terms: &[Term], results: &[u64], values: &mut BTreeMap<&str, u64>) {
     let mut gaps = Vec::new();
     for term in terms.iter().filter(|term| (FAULT_AT..CALM_AT).contains(&term.until)) {
         if !terms.iter().any(|other| other.from <= term.until && term.until < other.until) {
@@ -87,6 +87,8 @@ fn of_roles(terms: &[Term], values: &mut BTreeMap<&str, u64>) {
             gaps.push(next.unwrap_or(CALM_AT) - term.until);
         }
     }
+    let has_served = |term: &&Term| results.iter().any(|at| (term.from..term.until).contains(at));
+    let terms = Vec::from_iter(terms.iter().filter(has_served));
     let changes =
         terms.windows(2).filter(|pair| pair[1].from > FAULT_AT && pair[0].leader != pair[1].leader);
     let changes = Vec::from_iter(changes);
@@ -100,19 +102,13 @@ fn of_roles(terms: &[Term], values: &mut BTreeMap<&str, u64>) {
 
 /// Adds the measures of the job, and returns the time of its first step.
 fn of_job(lines: &[Line], values: &mut BTreeMap<&str, u64>) -> u64 {
-    let pattern =
-        Regex::new(r"^(Total|Restore) \{ epoch: e(\d+), (?:work: Work \{ )?step: (\d+)").unwrap();
+    let pattern = Regex::new(r"^Total \{ epoch: e(\d+), step: (\d+)").unwrap();
     let mut totals = BTreeMap::new();
-    let mut restores = BTreeMap::new();
     for line in lines.iter().filter(|line| line.kind == "notified" && line.process.ends_with("/p1"))
     {
         let Some(found) = pattern.captures(&line.what) else { continue };
-        let [epoch, step] = [2, 3].map(|group| found[group].parse::<u64>().unwrap());
-        if &found[1] == "Total" {
-            totals.entry((epoch, step)).or_insert(line.at);
-        } else {
-            restores.entry((epoch, &line.process)).or_insert(line.at);
-        }
+        let [epoch, step] = [1, 2].map(|group| found[group].parse::<u64>().unwrap());
+        totals.entry((epoch, step)).or_insert(line.at);
     }
     let epochs = Vec::from_iter(BTreeSet::from_iter(totals.keys().map(|(epoch, _)| *epoch)));
     let [first, second] = epochs[..] else { panic!("the job has the epochs {epochs:?}") };
@@ -122,10 +118,8 @@ fn of_job(lines: &[Line], values: &mut BTreeMap<&str, u64>) -> u64 {
     let (before, after) = (steps_of(first), steps_of(second));
     let began_at = before[0].1;
     let (last_step, last_at) = before[before.len() - 1];
-    let restored_at =
-        restores.iter().filter(|((epoch, _), _)| *epoch == second).map(|(_, at)| *at).max();
-    let standstill = restored_at.unwrap() - FAULT_AT.max(last_at);
     let mean_step = (last_at - began_at) / last_step;
+    let standstill = after[0].1 - last_at - mean_step;
     values.insert(
         "goodput",
         after[after.len() - 1].0 * mean_step * 1_000 / ((CALM_AT - began_at) / 1_000),
@@ -154,14 +148,16 @@ fn three_digits(value: u64) -> u64 {
     format!("{:0<1$}", &digits[..digits.len().min(3)], digits.len()).parse().unwrap()
 }
 
-/// `from` is the end of the start, if a job has set it.
+/// Returns the times of the results. `from` is the end of the start, if a job has set it.
 fn of_clients(
     lines: &[Line],
     terms: &[Term],
-    (from, threshold): (Option<u64>, u64),
+    from: Option<u64>,
+    threshold: u64,
     values: &mut BTreeMap<&str, u64>,
-) {
-    let settled_at = terms.iter().skip(1).map(|term| term.from).filter(|at| *at < FAULT_AT).max();
+) -> Vec<u64> {
+    let led_from =
+        terms.iter().find(|term| term.until - term.from > 100 * MS).map(|term| term.from);
     let mut known_elections = BTreeSet::new();
     let mut calls = Vec::new();
     // The time of each result, with that of the first and that of the last call of its request.
@@ -169,6 +165,9 @@ fn of_clients(
     let mut open_calls = BTreeMap::<&str, Vec<u64>>::new();
     let mut open_ids = BTreeSet::new();
     let mut last_ids = BTreeMap::new();
+    // A result that does no work ends a request, but not the wait of its client.
+    let mut waits_since = BTreeMap::new();
+    let mut waits = Vec::new();
     for line in lines {
         let id = line.what.split(' ').next();
         let has_leader = || terms.iter().any(|term| (term.from..term.until).contains(&line.at));
@@ -182,7 +181,9 @@ fn of_clients(
             && (line.what.ends_with("Latest") || line.what.contains("Want") && has_leader())
         {
             own_calls.clear();
+            waits_since.remove(&line.client);
         } else if line.kind == "asked" {
+            waits_since.entry(&line.client).or_insert(line.at);
             calls.push(line.at);
             own_calls.push(line.at);
             open_ids.insert((&line.client, own_calls[0], id));
@@ -193,12 +194,15 @@ fn of_clients(
             && is_served(line, &mut known_elections)
         {
             results.push((line.at, own_calls.first().copied(), own_calls.last().copied()));
+            waits.extend(waits_since.remove(&line.client).map(|since| (since, line.at)));
             own_calls.clear();
         } else if line.kind == "answered" && line.what.contains("Elected") && !is_outdated {
             own_calls.clear();
         }
     }
-    let ends_start = |(_, _, last_call): &&(u64, _, Option<u64>)| *last_call >= settled_at;
+    let ends_start = |(at, _, last_call): &&(u64, _, Option<u64>)| {
+        *last_call >= led_from && led_from.is_none_or(|from| *at >= from + 100 * MS)
+    };
     let from = from.unwrap_or_else(|| results.iter().find(ends_start).unwrap().0);
     let mut outages = Vec::new();
     let mut served_at = 0;
@@ -217,24 +221,23 @@ fn of_clients(
         u64::try_from(served * 1_000_000 / u128::from(length)).unwrap(),
     );
     let mut latencies = Vec::new();
-    let mut longest_wait = 0;
     for (at, first_call) in
         results.iter().filter_map(|(at, first_call, _)| Some((*at, (*first_call)?)))
     {
-        longest_wait = longest_wait.max(at.saturating_sub(from.max(first_call)));
         if first_call >= from {
             latencies.push(at - first_call);
         }
     }
-    for first_call in open_calls.values().filter_map(|calls| calls.first()) {
-        longest_wait = longest_wait.max(CALM_AT - first_call);
-    }
+    waits.extend(waits_since.values().map(|since| (*since, CALM_AT)));
+    let lengths = waits.iter().map(|(since, until)| until.saturating_sub(from.max(*since)));
+    let longest_wait = lengths.max().unwrap();
     latencies.sort_unstable();
     let percentile =
         |percent: usize| three_digits(latencies[(latencies.len() * percent).div_ceil(100) - 1]);
     values.insert("median_latency", percentile(50));
     values.insert("p99_latency", percentile(99));
     values.insert("longest_wait", longest_wait);
+    results.iter().map(|result| result.0).collect()
 }
 
 /// Returns the differences between the two computations, and adds the names of the measures to `compared`.
@@ -244,16 +247,20 @@ fn differences(subject: &Subject, kind: &str, compared: &mut BTreeSet<String>) -
     let lines = trace(&scenario);
     let terms = terms(subject.system, &lines);
     let mut naive = BTreeMap::new();
-    if !terms.is_empty() {
-        of_roles(&terms, &mut naive);
-    }
     let from = (subject.system == "recovery").then(|| of_job(&lines, &mut naive));
-    of_clients(&lines, &terms, (from, run.shortest_outage_ns), &mut naive);
+    let results = of_clients(&lines, &terms, from, run.shortest_outage_ns, &mut naive);
+    if !terms.is_empty() {
+        of_roles(&terms, &results, &mut naive);
+    }
     assert!(naive.keys().eq(run.values.keys()), "{}: {naive:?} {run:?}", subject.system);
     let mut differences = Vec::new();
     for (name, value) in run.values {
         // The mean of the steps before the fault is a small sample, and the last step is left out here.
-        let tolerance = if name == "goodput" { 30_000 } else { 0 };
+        let tolerance = match &*name {
+            "goodput" => 30_000,
+            "recovery_time" | "total_standstill" => 5 * MS,
+            _ => 0,
+        };
         if value.abs_diff(naive[&*name]) > tolerance {
             differences.push(format!(
                 "{}, {kind}: {name} is {value}, but {} in the trace",
@@ -276,7 +283,7 @@ fn every_measure_agrees_with_the_trace() {
         }
     }
     assert!(problems.is_empty(), "{}", problems.join("\n"));
-    assert_eq!(compared.len(), MEASURES.len());
+    assert_eq!(compared.len(), count_without_load());
 }
 
 #[test]

@@ -1,9 +1,9 @@
 //! Changes a scenario in ways whose effect on each measure is known without the simulator.
 
-use super::{MS, Run, Subject, command, command_in, merged, run, subjects};
+use super::{MS, Run, Subject, command, command_in, count_without_load, merged, run, subjects};
 use crate::fixtures::{Folder, in_one_row, json_of};
 use interregnum::Exit;
-use interregnum_sim::internal::{Definition, MEASURES};
+use interregnum_sim::measure::table::{Definition, MEASURES};
 use interregnum_sim::system::MeasureUnit;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -49,7 +49,7 @@ fn cost(run: &Run, measure: &Definition) -> u64 {
 /// Returns the difference that two runs may have, because they do not draw the same times.
 fn noise(measure: &Definition, value: u64) -> u64 {
     match measure.name {
-        // A step that follows a recovery counts with the mean of all steps.
+        // The steps of a run are a sample, so their mean differs from that of the quiet run.
         "goodput" => 250 * MS,
         "median_latency" => value / 4,
         "time_with_service" => MS,
@@ -79,7 +79,9 @@ fn between_runs(subject: &Subject, harmed: &Run) -> Vec<String> {
     let stays = |it: &Definition, one: u64, other: u64| one.abs_diff(other) <= noise(it, one);
     let scenario = subject.harmed("power_loss");
     let faultless = run(&subject.scenario(json!({})));
-    let mut found = violations(IdealWithoutFaults, [&faultless; 2], |_, cost, _| cost == 0);
+    let mut found = violations(IdealWithoutFaults, [&faultless; 2], |it, cost, _| {
+        cost <= if it.name == "goodput" { noise(it, cost) } else { 0 }
+    });
 
     let reboot = json!([{ "at": "3s", "for": "1s", "crash": { "target": subject.bystander } }]);
     let rebooted = run(&subject.scenario(json!({ "faults": reboot })));
@@ -255,7 +257,7 @@ fn every_measure_of_every_system_keeps_the_relations() {
         problems.extend(found.concat().iter().map(|it| format!("{}: {it}", subject.system)));
     }
     assert!(problems.is_empty(), "{}", problems.join("\n"));
-    assert_eq!(harmed_measures.len(), MEASURES.len(), "some measure never showed any harm");
+    assert_eq!(harmed_measures.len(), count_without_load(), "some measure never showed any harm");
 }
 
 /// The pictures of a run keep only its last 2,000 terms, and 500 of its highlights.

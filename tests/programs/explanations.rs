@@ -84,7 +84,7 @@ fn the_run_that_explains_a_failure_saves_its_files() {
 }
 
 #[test]
-fn a_report_removes_the_logs_of_earlier_failures_unless_they_were_renamed() {
+fn a_report_keeps_the_logs_of_earlier_failures() {
     let db = with(server("db", "echo panic"), json!({ "never_prints": ["^panic"] }));
     let folder = Folder::with_commands(json!([db]), &[]);
     folder.run_with(1, calm(), 1);
@@ -93,15 +93,16 @@ fn a_report_removes_the_logs_of_earlier_failures_unless_they_were_renamed() {
             &format!("run s.json --seed {seed} --programs p.json --reduction 0% --out r"),
             1,
         );
-        let nodes = folder.path().join(folder.only_entry("r/nodes"));
-        assert_has(&nodes.to_string_lossy(), &format!("/s-{seed:#x}-"));
-        assert!(nodes.join("db-0/log.txt").exists());
         folder.run_to("report r --programs p.json", 0);
     }
-    let renamed = folder.join("r/nodes/keep");
-    fs::rename(folder.path().join(folder.only_entry("r/nodes")), &renamed).unwrap();
-    folder.run_to("run s.json --seed 3 --programs p.json --reduction 0% --out r", 1);
-    assert!(renamed.join("db-0/log.txt").exists());
+    let entries = fs::read_dir(folder.join("r/nodes")).unwrap();
+    let mut kept = Vec::from_iter(entries.map(|entry| entry.unwrap().path()));
+    kept.sort();
+    assert_eq!(kept.len(), 2, "{kept:?}");
+    for (seed, nodes) in (1..).zip(kept) {
+        assert_has(&nodes.to_string_lossy(), &format!("/s-{seed:#x}-"));
+        assert!(nodes.join("db-0/log.txt").exists());
+    }
 }
 
 #[test]

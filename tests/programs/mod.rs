@@ -337,7 +337,10 @@ fn a_client_that_cannot_connect_at_first_is_restarted() {
 #[test]
 fn the_committed_schema_of_programs_is_current() {
     let printed = Folder::with_client(SOUND).run_to("scenario schema --of-programs", 0).stdout;
-    snapbox::assert_data_eq!(printed, snapbox::file!["../../linux/programs.schema.json"].raw());
+    snapbox::assert_data_eq!(
+        printed,
+        snapbox::file!["../../testkit/linux/programs.schema.json"].raw()
+    );
 }
 
 #[test]

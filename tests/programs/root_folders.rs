@@ -228,5 +228,5 @@ fn a_campaign_begins_anew_if_its_root_folder_has_changed() {
     folder.run_to(fuzz, 0);
     assert_has(&folder.run_to(fuzz, 0).stderr, "resuming the campaign");
     folder.write("root/etc/db.conf", "wrong\n");
-    assert_has(&folder.run_to(fuzz, 1).stderr, "a folder of the programs has changed");
+    assert_has(&folder.run_to(fuzz, 1).stderr, "root/etc/db.conf has changed");
 }

@@ -44,10 +44,8 @@ fn a_finding_has_a_plain_name_and_one_with_an_old_name_is_retried() {
     folder.write(&file, text.replace(&format!("always-GET-keys-{hash}"), &old_id));
     fs::rename(path.join(&finding), path.join("f/findings").join(old_id)).unwrap();
     folder.run_with(1, calm(), 0);
-    // If the campaign had the changed source file, it would retry that one.
-    fs::rename(path.join("s.json"), path.join("calm.json")).unwrap();
-    folder.run_to(&fuzz.replace("fuzz s.json", "fuzz calm.json"), 1);
-    assert_eq!(folder.only_entry("f/findings"), finding);
+    folder.run_to(fuzz, 1);
+    assert!(path.join(finding).join("scenario.json").exists());
 }
 
 #[test]
@@ -254,7 +252,31 @@ fn a_campaign_begins_again_when_a_named_folder_changes() {
     let fuzz = "fuzz s.json --programs p.json --seeds 1 --reduction 0% --out f --resume";
     folder.run_to(fuzz, 0);
     folder.write("app/text", "panic\n");
-    assert_has(&folder.run_to(fuzz, 1).stderr, "a folder of the programs has changed");
+    assert_has(&folder.run_to(fuzz, 1).stderr, "app/text has changed");
+}
+
+#[test]
+fn shards_that_have_read_different_files_are_not_merged() {
+    let folder = one_server("cd {here}; cat text; [ ! -e added ] || cat added", json!({}));
+    folder.write("text", "old\n");
+    folder.run_with(1, calm(), 0);
+    let fuzz = |shard| {
+        folder.run_to(
+            &format!("fuzz s.json --programs p.json --seeds 2 --shard {shard}/2 --out f{shard}"),
+            0,
+        );
+    };
+    fuzz(0);
+    fuzz(1);
+    folder.run_to("report f0 f1 --out all", 0);
+    folder.write("text", "new\n");
+    fuzz(0);
+    assert_has(&folder.run_to("report f0 f1 --out all", 3).stderr, "it ran another");
+    fuzz(1);
+    folder.run_to("report f0 f1 --out all", 0);
+    folder.write("added", "more\n");
+    fuzz(0);
+    assert_has(&folder.run_to("report f0 f1 --out all", 3).stderr, "it ran another");
 }
 
 #[test]

@@ -65,6 +65,12 @@ impl System for Servers {
     const ID: &'static str = "servers";
     const ABOUT: &'static str = "servers with a timetable";
 
+    const CLASSIFIER: Classifier<Self::Process> = Classifier {
+        // This is how a system says that reads alone are no service.
+        is_answer: |is_read| !is_read,
+        ..Classifier::DEFAULT
+    };
+
     fn properties(&self) -> Vec<Property> {
         vec![SERVED]
     }
@@ -91,13 +97,8 @@ impl System for Servers {
         vec![Box::new(ClientsServed::new(&SERVED, LIMIT))]
     }
 
-    /// This is how a system says that reads alone are no service.
-    fn is_answer(is_read: &bool) -> bool {
-        !is_read
-    }
-
     fn tolerance(&self, _: &Setup<'_, Self>) -> Tolerance {
-        Tolerance::of(ChaosKind::ALL)
+        Tolerance::of(ChaosKind::GENERAL)
     }
 
     fn core(&self, _: &Setup<'_, Self>, _: View<'_, Server>) -> SufficientSets {
@@ -117,7 +118,7 @@ impl System for Servers {
     }
 }
 
-fn stalls(system: impl System, row: &Row) -> Option<String> {
+fn stalls(system: impl interregnum_sim::registry::Registrable, row: &Row) -> Option<String> {
     let mut fields = row.fields.clone();
     fields["system"] = "servers".into();
     let registry = Registry::new().with(register(system));
@@ -133,12 +134,12 @@ fn stalls(system: impl System, row: &Row) -> Option<String> {
 
 #[test]
 fn a_system_gets_the_right_verdicts() {
-    assert_column((0, 4), &[], |row| stalls(Servers(row.sickness), row));
+    assert_column(0, 4, &[], |row| stalls(Servers(row.sickness), row));
 }
 
 #[test]
 fn a_simulation_gets_the_right_verdicts() {
-    assert_column((0, 4), &[], |row| {
+    assert_column(0, 4, &[], |row| {
         let sickness = row.sickness;
         let simulation = Simulation::<Server>::of_kind("server", 4, move |_, _| sickness)
             .named("servers")

@@ -99,7 +99,7 @@ fn stalls(mut file: Value, row: &Row) -> Option<String> {
 #[test]
 #[ignore = "needs several seconds (.ci/run)"]
 fn programs_with_a_client_get_the_right_verdicts() {
-    assert_column((0, 6), &[], |row| {
+    assert_column(0, 6, &[], |row| {
         let file = json!({ "servers": [server(row.sickness, None)], "client": client(row.sickness), "workload": "unique-ids" });
         stalls(file, row)
     });
@@ -109,7 +109,7 @@ fn programs_with_a_client_get_the_right_verdicts() {
 #[ignore = "needs several seconds (.ci/run)"]
 fn programs_with_a_required_role_get_the_right_verdicts() {
     let role = json!({ "begins": "^leads", "ends": "^follows", "required_within": "60s" });
-    assert_column((0, 4), &[Symptom::OnlyReads, Symptom::StuckClient], |row| {
+    assert_column(0, 4, &[Symptom::OnlyReads, Symptom::StuckClient], |row| {
         stalls(json!({ "servers": [server(row.sickness, Some(role.clone()))] }), row)
     });
 }

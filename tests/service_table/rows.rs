@@ -93,7 +93,8 @@ fn rows(first_server: u8, node_count: u8) -> Vec<Row> {
 /// Runs each row whose symptom the form can have. `stalls` returns the description of the lack of progress, if there is one.
 #[track_caller]
 pub(crate) fn assert_column(
-    (first_server, node_count): (u8, u8),
+    first_server: u8,
+    node_count: u8,
     impossible: &[Symptom],
     stalls: impl Fn(&Row) -> Option<String>,
 ) {

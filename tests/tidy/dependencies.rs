@@ -1,9 +1,9 @@
 //! Checks the dependencies between crates: `src -> reports -> sim -> core`, `src -> host -> core` and
-//! `service -> host -> core`. Crates of systems depend on `sim` and `core`, like those of other projects, and perhaps on
-//! another system. Only `interregnum-systems` depends on all systems, and only the command depends on it.
+//! `service -> host -> core`. The built-in systems depend on `sim` and `core`, like those of other projects, and only the command
+//! depends on them.
 
 use crate::assert_none;
-use crate::tree::{self, systems};
+use crate::tree;
 use serde::Deserialize;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -24,11 +24,9 @@ const LAYERS: [(&str, &[&str]); 17] = [
             "interregnum-core",
         ],
     ),
-    (SYSTEMS_TABLE, &["interregnum-sim", "interregnum-core"]),
-    (
-        "interregnum-wasi",
-        &["interregnum-workloads", "interregnum-files", "interregnum-sim", "interregnum-core"],
-    ),
+    ("interregnum-systems", &["interregnum-paxos", "interregnum-sim", "interregnum-core"]),
+    ("interregnum-paxos", &["interregnum-sim", "interregnum-core"]),
+    ("interregnum-wasi", &["interregnum-workloads", "interregnum-sim", "interregnum-core"]),
     ("interregnum-workloads", &["interregnum-sim", "interregnum-core"]),
     (
         "interregnum-tokio",
@@ -46,7 +44,6 @@ const LAYERS: [(&str, &[&str]); 17] = [
             "interregnum-net",
             "interregnum-workloads",
             "interregnum-testkit",
-            "interregnum-files",
             "interregnum-sim",
             "interregnum-core",
         ],
@@ -57,16 +54,7 @@ const LAYERS: [(&str, &[&str]); 17] = [
         &["interregnum-reports", "interregnum-sim", "interregnum-core", "interregnum-assertions"],
     ),
     ("interregnum-reports", &["interregnum-sim", "interregnum-core"]),
-    (
-        "interregnum-sim",
-        &[
-            "interregnum-scenario",
-            "interregnum-files",
-            "interregnum-core",
-            "interregnum-assertions",
-        ],
-    ),
-    ("interregnum-files", &["interregnum-core"]),
+    ("interregnum-sim", &["interregnum-scenario", "interregnum-core", "interregnum-assertions"]),
     ("interregnum-scenario", &["interregnum-core"]),
     // Only its tests use the simulator.
     (
@@ -78,9 +66,6 @@ const LAYERS: [(&str, &[&str]); 17] = [
     ("interregnum-derive", &[]),
     ("interregnum-assertions", &[]),
 ];
-
-/// The crate with the table of built-in systems. It may depend on all of them.
-const SYSTEMS_TABLE: &str = "interregnum-systems";
 
 /// The dependencies of the core. The encoding is optional.
 const CORE_DEPENDENCIES: [&str; 5] =
@@ -154,7 +139,7 @@ fn the_build_script_watches_each_crate_of_the_command() {
             }
         }
     }
-    assert!(folders.contains("wasi") && folders.contains("core/derive"), "{folders:?}");
+    assert!(folders.contains("testkit/wasi") && folders.contains("core/derive"), "{folders:?}");
     let script = &tree::file("build.rs").unwrap().text;
     folders.retain(|folder| !script.contains(&format!("\"{folder}\",")));
     assert!(folders.is_empty(), "add these folders to `CRATES` in build.rs: {folders:?}");
@@ -163,16 +148,6 @@ fn the_build_script_watches_each_crate_of_the_command() {
 /// Returns true if a package of the workspace may depend on another one.
 fn may_depend(package: &str, dependency: &Dependency) -> bool {
     let layer = |name: &str| LAYERS.iter().find(|(layer, _)| *layer == name);
-    let is_system = |name: &str| {
-        name.strip_prefix("interregnum-").is_some_and(|name| systems().contains(&name))
-    };
-    if is_system(&dependency.name) {
-        // A system may use another system, and test crates may use any.
-        return package == SYSTEMS_TABLE || layer(package).is_none();
-    }
-    if is_system(package) {
-        return ["interregnum-sim", "interregnum-core"].contains(&&*dependency.name);
-    }
     match (layer(package), layer(&dependency.name)) {
         // No layer may depend on the command, but test crates may.
         (None, Some(("interregnum", _))) => dependency.is_for_tests(),
@@ -204,6 +179,7 @@ fn the_core_may_depend_on_no_higher_layer_but_on_crates_for_tests() {
     };
     assert!(!is_allowed("interregnum-sim", None) && !is_allowed("interregnum", Some("build")));
     assert!(
-        !is_allowed("interregnum-models", None) && is_allowed("interregnum-models", Some("dev"))
+        !is_allowed("interregnum-sim-tests", None)
+            && is_allowed("interregnum-sim-tests", Some("dev"))
     );
 }

@@ -6,13 +6,10 @@ use crate::tree::{self, folders_of, rust_files_under};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The folders of the simulator. Each may import only from earlier ones. The first is a separate crate.
-const SIM_FOLDERS: [&str; 13] = [
-    "scenario", "cluster", "check", "system", "measure", "liveness", "plan", "record", "outcome",
-    "run", "explore", "registry", "campaign",
+const SIM_FOLDERS: [&str; 14] = [
+    "scenario", "files", "cluster", "check", "system", "measure", "liveness", "plan", "record",
+    "outcome", "run", "explore", "registry", "campaign",
 ];
-
-/// The module with the former names of public items. Other modules export their own from there.
-const COMPAT: &str = "compat";
 
 #[test]
 fn folders_of_the_simulator_import_only_from_earlier_ones() {
@@ -21,7 +18,7 @@ fn folders_of_the_simulator_import_only_from_earlier_ones() {
         for file in rust_files_under(&format!("sim/src/{folder}")) {
             for (line, module) in names_after("crate::", &without_comments(&file.text)) {
                 // The prelude is refused, too, because it could hide the folder.
-                if module != COMPAT && !SIM_FOLDERS[..=rank].contains(&module) {
+                if !SIM_FOLDERS[..=rank].contains(&module) {
                     problems.push(format!("{}:{line}: {folder} imports {module}", file.path));
                 }
             }
@@ -60,15 +57,15 @@ fn top_level_modules_have_no_circle_of_imports() {
     assert_none("These imports end in a circle. Move shared items to a lower module:", &problems);
 }
 
-/// Returns the pairs of top-level modules of which the first imports the second, with a place where it does. Tests and
-/// `compat` are left out.
+/// Returns the pairs of top-level modules of which the first imports the second, with a place where it does. Tests are
+/// left out.
 fn imports_of_modules(folder: &str) -> BTreeMap<(String, String), String> {
     let root = tree::file(&format!("{folder}/lib.rs")).map_or("", |root| &root.text);
     let mut imports = BTreeMap::new();
     for file in rust_files_under(folder) {
         let path = file.path[folder.len() + 1..].trim_end_matches(".rs").trim_end_matches("/mod");
         let path: Vec<_> = path.split('/').collect();
-        if path.iter().any(|name| [COMPAT, "tests", "test_data"].contains(name)) {
+        if path.iter().any(|name| ["tests", "test_data"].contains(name)) {
             continue;
         }
         let code = file.text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();

@@ -24,18 +24,18 @@ fn every_crate_has_the_lints_of_the_workspace() {
     let mut with_unsafe = shared.clone();
     with_unsafe["rust"]["unsafe_code"] = "deny".into();
     let crates_with_unsafe = [
-        "linux/Cargo.toml",
-        "linux/tests/Cargo.toml",
-        "tokio/Cargo.toml",
-        "tokio/tests/Cargo.toml",
+        "testkit/linux/Cargo.toml",
+        "testkit/linux/tests/Cargo.toml",
+        "testkit/tokio/Cargo.toml",
+        "testkit/tokio/tests/Cargo.toml",
     ];
     let may_be_unsafe = [
-        "linux/src/tracer/raw.rs",
-        "linux/tests/probe/lib.rs",
-        "tokio/src/c_library/mod.rs",
-        "tokio/tests/programs/escapes.rs",
+        "testkit/linux/src/tracer/raw.rs",
+        "testkit/linux/tests/probe/lib.rs",
+        "testkit/tokio/src/c_library/mod.rs",
+        "testkit/tokio/tests/programs/escapes.rs",
     ];
-    let candidates = rust_files_under("linux").chain(rust_files_under("tokio"));
+    let candidates = rust_files_under("testkit/linux").chain(rust_files_under("testkit/tokio"));
     let others = candidates.filter(|file| !may_be_unsafe.contains(&&*file.path));
     let mut problems = search(others, |line| has_word(line, "unsafe_code"));
     for File { path, .. } in files().iter().filter(|file| file.path.ends_with("Cargo.toml")) {

@@ -3,7 +3,7 @@
 use crate::tree::root;
 use std::{env, fs};
 
-const TABLE: &str = "linux/src/kernel/table.rs";
+const TABLE: &str = "testkit/linux/src/kernel/table.rs";
 const PAGE: &str = "docs/system-calls.md";
 
 #[test]

@@ -63,10 +63,10 @@ pub(crate) fn folders_of(folder: &str) -> Vec<&'static str> {
     names
 }
 
-/// Returns the ids of the built-in systems. Each has a folder with its crate.
+/// Returns the ids of the built-in systems. Each has a folder with the scenarios of its planted bugs.
 pub(crate) fn systems() -> Vec<&'static str> {
-    let mut systems = folders_of("systems");
-    systems.retain(|folder| file(&format!("systems/{folder}/Cargo.toml")).is_some());
+    let mut systems = folders_of("scenarios/audit");
+    systems.retain(|folder| *folder != "explore");
     systems
 }
 

@@ -14,10 +14,10 @@ class Tensor:
     def __init__(self, value: int) -> None:
         self.value = value
 
-    def detach(self, *_: object) -> "Tensor":
+    def detach(self, *_: object, **__: object) -> "Tensor":
         return self
 
-    flatten = view = numpy = detach
+    flatten = clone = view = numpy = detach
 
     def tobytes(self) -> bytes:
         return str(self.value).encode()
@@ -31,12 +31,13 @@ class Module:
         return {name: Tensor(state[name]) for name in ["weight", "buffer"]}
 
 
-torch: Any = SimpleNamespace(Tensor=Tensor, uint8=None)
+torch: Any = SimpleNamespace(Tensor=Tensor, uint8=None, contiguous_format=None)
 torch.nn = SimpleNamespace(Module=Module)
 torch.distributed = torch
 torch.get_world_size = lambda: 1
 torch.all_gather_object = torch.destroy_process_group = lambda *_: None
-sys.modules.update({"torch": torch, "torch.distributed": torch})
+numpy: Any = SimpleNamespace(ndarray=Tensor, generic=Tensor)
+sys.modules.update({"numpy": numpy, "torch": torch, "torch.distributed": torch})
 report = importlib.import_module("report")
 
 state = {"step": 0, "weight": 0, "momentum": 0, "buffer": 0, "scheduler": 0}

@@ -2,7 +2,10 @@
 
 use super::{PreparedToy, T1, T2, TL1, Trouble};
 use interregnum_core::{Fingerprint, FingerprintHasher};
-use interregnum_sim::check::{Evidence, Finding, Highlight, HighlightKind, Property, PropertyKind};
+use interregnum_sim::check::{
+    Evidence, Failure, Finding, Highlight, HighlightKind, Property, PropertyKind,
+};
+use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::outcome::{
     FaultCount, ListedFault, Observed, Outcome, PropertyOutcome, TraceLine, Violation,
 };
@@ -82,11 +85,12 @@ impl<'r> ToyRun<'r> {
             node: Some(node),
             kind,
             what: what.to_owned(),
+            fault: None,
         });
     }
 
     fn trace(&mut self, line: u64, node: u8, kind_name: &str, what: &str) {
-        if !self.recorder.wants(line, self.at_ns, self.fingerprint_hasher.fingerprint()) {
+        if !self.recorder.wants(line, TrueTime(self.at_ns), self.fingerprint_hasher.fingerprint()) {
             return;
         }
         let state = self.recorder.wants_states().then(|| format!("term {}", self.leader_changes));
@@ -104,7 +108,7 @@ impl<'r> ToyRun<'r> {
     }
 
     fn highlight(&mut self, kind: HighlightKind, what: String) {
-        self.highlights.push(Highlight { at_ns: self.at_ns, node: None, kind, what });
+        self.highlights.push(Highlight { at_ns: self.at_ns, node: None, kind, what, fault: None });
     }
 
     fn elect_leader(&mut self) {
@@ -128,7 +132,7 @@ impl<'r> ToyRun<'r> {
         let prepared = self.prepared;
         for (index, fault) in prepared.scenario.faults.iter().enumerate() {
             self.at_ns = self.at_ns.max(fault.at.0.as_nanos());
-            let kind = fault.kind_name();
+            let kind = fault.field();
             // Faults on followers have no effect in this system.
             let target = serde_json::to_string(fault).unwrap();
             let has_effect = !target.contains("follower");
@@ -204,18 +208,13 @@ impl<'r> ToyRun<'r> {
             ),
         ];
         self.record_event(old_leader, HighlightKind::Violated, "violated", "T1 one leader");
+        let mut failure =
+            Failure::new(&T1, format!("n{old_leader} and n{} lead at once", self.leader));
+        failure.evidence = evidence;
         self.violation = Some(Violation {
-            invariant: T1.id.to_owned(),
-            name: T1.name.to_owned(),
-            formula: T1.formula.to_owned(),
-            what: format!("n{old_leader} and n{} lead at once", self.leader),
-            evidence,
-            at_ns: self.at_ns,
-            event: self.events,
             nodes: vec![old_leader, self.leader],
             faults: vec![format!("pause of n{old_leader}, 3s")],
-            broken: None,
-            shows_planted: false,
+            ..Violation::new(failure, TrueTime(self.at_ns), self.events)
         });
     }
 
@@ -226,19 +225,9 @@ impl<'r> ToyRun<'r> {
         self.highlight(HighlightKind::Calm, "calm begins".to_owned());
         if self.prepared.scenario.mutant.as_deref() == Some("toy/sleeper") {
             self.at_ns += self.prepared.bound.as_nanos();
-            self.violation = Some(Violation {
-                invariant: TL1.id.to_owned(),
-                name: TL1.name.to_owned(),
-                formula: TL1.formula.to_owned(),
-                what: format!("no node leads {} after the calm began", self.prepared.bound),
-                evidence: Vec::new(),
-                at_ns: self.at_ns,
-                event: self.events,
-                nodes: Vec::new(),
-                faults: Vec::new(),
-                broken: None,
-                shows_planted: false,
-            });
+            let what = format!("no node leads {} after the calm began", self.prepared.bound);
+            self.violation =
+                Some(Violation::new(Failure::new(&TL1, what), TrueTime(self.at_ns), self.events));
         } else {
             self.elect_leader();
         }
@@ -292,6 +281,7 @@ impl<'r> ToyRun<'r> {
         });
         let fingerprint: Fingerprint = self.fingerprint_hasher.fingerprint();
         Outcome {
+            revision: Outcome::REVISION,
             seed: self.seed,
             observed: self.observed(),
             fingerprint,
@@ -305,6 +295,7 @@ impl<'r> ToyRun<'r> {
                 .map(|(name, count)| (name.to_owned(), count))
                 .into(),
             calm: None,
+            focus: None,
             drawn: vec![
                 ("crashes".to_owned(), format!("{} at most", self.seed % 4)),
                 ("delay".to_owned(), "1ms to 40ms".to_owned()),
@@ -316,6 +307,8 @@ impl<'r> ToyRun<'r> {
             lanes: Vec::new(),
             tables: Vec::new(),
             curves: Vec::new(),
+            time_line: Vec::new(),
+            measures: None,
             latency: Default::default(),
             caveats: Vec::new(),
             properties,

@@ -9,6 +9,7 @@ use interregnum_sim::record::trace::Recorder;
 use interregnum_sim::registry::{AnySystem, PreparedScenario};
 use interregnum_sim::scenario::Mistake;
 use interregnum_sim::scenario::{Duration, Scenario, decode_settings};
+use interregnum_sim::system::Description;
 use schemars::{JsonSchema, Schema, schema_for};
 use serde::Deserialize;
 
@@ -102,6 +103,10 @@ const TL1: Property = Property {
 };
 
 impl AnySystem for Toy {
+    fn description(&self) -> Description<'_> {
+        Description { counters: &["leader_changes"], ..Description::default() }
+    }
+
     fn id(&self) -> &'static str {
         "toy"
     }
@@ -138,13 +143,9 @@ impl AnySystem for Toy {
         vec![T1, T2, TL1]
     }
 
-    fn counters(&self) -> &'static [&'static str] {
-        &["leader_changes"]
-    }
-
     fn prepare(&self, scenario: &Scenario) -> Result<Box<dyn PreparedScenario>, Vec<Mistake>> {
         let settings: Settings = decode_settings("settings", &scenario.settings)?;
-        decode_settings::<Workload>("workload", &scenario.workload_in_file())?;
+        decode_settings::<Workload>("workload", &scenario.workload)?;
         let bound = settings.lease.0.times(4);
         if let Some(within) = scenario.calm.within.filter(|within| within.0 < bound) {
             let message = format!("found {within}, expected at least the computed bound {bound}");

@@ -52,16 +52,6 @@ pub fn machine(_: TokenStream, input: TokenStream) -> TokenStream {
 /// `let Self { x, y } = self; StableHash::fold(x, into); StableHash::fold(y, into);`.
 #[proc_macro_derive(StableHash, attributes(stable_hash))]
 pub fn derive_stable_hash(input: TokenStream) -> TokenStream {
-    implementation(input)
-}
-
-/// The former name of `StableHash`.
-#[proc_macro_derive(Fold, attributes(fold))]
-pub fn derive_fold(input: TokenStream) -> TokenStream {
-    implementation(input)
-}
-
-fn implementation(input: TokenStream) -> TokenStream {
     let mut input = parse_macro_input!(input as DeriveInput);
     let name = input.ident.clone();
     let mut fields = Vec::new();
@@ -134,11 +124,9 @@ fn mentions(tokens: Tokens, name: &Ident) -> bool {
     })
 }
 
-/// Returns true if the field is named and marked `#[stable_hash(skip)]`, or `#[fold(skip)]` with the former name.
+/// Returns true if the field is named and marked `#[stable_hash(skip)]`.
 fn is_skipped(field: &Field) -> bool {
-    let names = ["stable_hash", "fold"];
-    let is_option =
-        |attribute: &&Attribute| names.iter().any(|name| attribute.path().is_ident(name));
+    let is_option = |attribute: &&Attribute| attribute.path().is_ident("stable_hash");
     field.ident.is_some()
         && field.attrs.iter().filter(is_option).any(|attribute| {
             let mut has_skip = false;

@@ -28,7 +28,7 @@ impl Settings {
 
     /// Returns the time that a disk has to answer after this number of retries.
     #[must_use]
-    pub fn answer_timeout(&self, retry_count: u8) -> Span {
+    pub(crate) fn answer_timeout(&self, retry_count: u8) -> Span {
         let factor = 1_u64.checked_shl(retry_count.into()).unwrap_or(u64::MAX);
         self.retry.times(factor.min(Self::MAX_TIMEOUT_FACTOR))
     }
@@ -104,7 +104,7 @@ impl<R> Config<R> {
 
     /// Returns the reuse of slots.
     #[must_use]
-    pub const fn slot_reuse(&self) -> SlotReuse {
+    pub(crate) const fn slot_reuse(&self) -> SlotReuse {
         self.slot_reuse
     }
 
@@ -121,7 +121,7 @@ impl<R> Config<R> {
     }
 
     /// Returns all processors.
-    pub fn processors(&self) -> impl Iterator<Item = NodeId> + use<R> {
+    pub(crate) fn processors(&self) -> impl Iterator<Item = NodeId> + use<R> {
         NodeId::first(self.settings.processors)
     }
 

@@ -51,7 +51,8 @@ impl<V: OpaqueValue, R: Rules> SharesDisks for DiskPaxos<V, R> {
         &self,
         config: &Config<R>,
         life: Life,
-        (ticket, outcome): (&Ticket, &DiskOutcome<Record<V>>),
+        ticket: &Ticket,
+        outcome: &DiskOutcome<Record<V>>,
     ) -> bool {
         let Ticket::Exchange { number, turn: batch, what: operation, .. } = *ticket else {
             return false;

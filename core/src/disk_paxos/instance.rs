@@ -91,7 +91,7 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
     /// After a restart the processor first reads the latest decisions, and starts the instance afterwards. If it
     /// started with an old instance, it would go through every instance that was decided since. It would also overwrite
     /// its record of the latest decision with an older one.
-    pub fn propose_for_upper_layer(
+    pub(crate) fn propose_for_upper_layer(
         &mut self,
         config: &Config<R>,
         number: InstanceNumber,

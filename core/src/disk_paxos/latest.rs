@@ -45,7 +45,7 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
 
     /// Reads the latest decisions on behalf of a layer above. The layer finds the result with
     /// [`DiskPaxos::latest_decision`].
-    pub fn refresh_latest(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
+    pub(crate) fn refresh_latest(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
         if self.latest_query.is_none() {
             self.start_latest_query(config, Vec::new(), 0, cx);
         }

@@ -188,5 +188,3 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
         *batch
     }
 }
-
-pub use crate::compat::disk_paxos::*;

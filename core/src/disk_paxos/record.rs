@@ -113,8 +113,6 @@ pub fn initial_record<V>(disk: NodeId) -> (DiskPlace, Record<V>) {
     (place(disk, SlotPurpose::Format, 1), Record::Format)
 }
 
-pub use crate::compat::disk_paxos::record::*;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -32,7 +32,6 @@ pub enum Phase {
 }
 
 /// The rules of a processor.
-#[expect(deprecated, reason = "the methods call their former names, which programs may override")]
 pub trait Rules: Clone + Debug + Eq + Hash + Send + Sync + 'static {
     /// Returns true if an instance begins with phase 0. Otherwise the first write after a restart would replace a block
     /// from phase 2.
@@ -43,7 +42,7 @@ pub trait Rules: Clone + Debug + Eq + Hash + Send + Sync + 'static {
     /// Returns true if phase 0 keeps `block` and not `other_block`. Both are blocks of this processor, and the one with
     /// the higher phase-2 ballot is kept.
     fn keeps_own_block<V>(&self, block: &Block<V>, other_block: &Block<V>) -> bool {
-        self.keeps(block, other_block)
+        block.bal >= other_block.bal
     }
 
     /// Returns the ballot that a processor must exceed after it found this block of its own in phase 0.
@@ -60,7 +59,7 @@ pub trait Rules: Clone + Debug + Eq + Hash + Send + Sync + 'static {
     /// Returns the block that a processor writes in phase 1 of `ballot`, given its previous `block`. It keeps the value
     /// and ballot of an earlier phase 2, because that value may be decided.
     fn prepared_block<V: OpaqueValue>(&self, block: Block<V>, ballot: Ballot) -> Block<V> {
-        self.prepared(block, ballot)
+        Block { mbal: ballot, ..block }
     }
 
     /// Returns true if a processor reads the other blocks on a disk only after its own block is durable there. Then at
@@ -88,7 +87,7 @@ pub trait Rules: Clone + Debug + Eq + Hash + Send + Sync + 'static {
 
     /// Returns true if a processor with the ballot `own_ballot` gives way to one that has started `other_ballot`.
     fn must_give_way(&self, phase: Phase, own_ballot: Ballot, other_ballot: Ballot) -> bool {
-        self.gives_way(phase, own_ballot, other_ballot)
+        other_ballot > own_ballot
     }
 
     /// Returns true if a processor that gives way discards its completed exchanges. They would otherwise count for its
@@ -105,7 +104,7 @@ pub trait Rules: Clone + Debug + Eq + Hash + Send + Sync + 'static {
 
     /// Returns true if an exchange with a disk counts, given whether the disk has a format record.
     fn counts_disk(&self, is_formatted: bool) -> bool {
-        self.counts(is_formatted)
+        is_formatted
     }
 
     /// Returns true if the format record is read last. This proves that all earlier reads were from the deployed disk.
@@ -138,7 +137,7 @@ pub trait Rules: Clone + Debug + Eq + Hash + Send + Sync + 'static {
     /// Returns the decision to report after phase 2. It is the committed value, even if the client asked for another
     /// one.
     fn decision_to_report<V: OpaqueValue>(&self, committed: V, own_proposal: V) -> V {
-        self.decided(committed, own_proposal)
+        committed
     }
 
     /// Returns the known decision to report for a proposal. It is the one of the instance `asked`, and not that of the
@@ -182,38 +181,4 @@ pub trait Rules: Clone + Debug + Eq + Hash + Send + Sync + 'static {
     fn is_given_up(&self, has_callers: bool) -> bool {
         !has_callers
     }
-
-    // Former names. The bodies are here because programs may override them.
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `keeps_own_block`"]
-    fn keeps<V>(&self, block: &Block<V>, other_block: &Block<V>) -> bool {
-        block.bal >= other_block.bal
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `prepared_block`"]
-    fn prepared<V: OpaqueValue>(&self, block: Block<V>, ballot: Ballot) -> Block<V> {
-        Block { mbal: ballot, ..block }
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `must_give_way`"]
-    fn gives_way(&self, phase: Phase, own_ballot: Ballot, other_ballot: Ballot) -> bool {
-        other_ballot > own_ballot
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `counts_disk`"]
-    fn counts(&self, is_formatted: bool) -> bool {
-        is_formatted
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `decision_to_report`"]
-    fn decided<V: OpaqueValue>(&self, committed: V, own_proposal: V) -> V {
-        committed
-    }
 }
-
-pub use crate::compat::disk_paxos::rules::*;

@@ -7,6 +7,7 @@ use super::decree_service::DecreeService;
 use super::lapses::Lapses;
 use super::message::{Attempt, Call, Decree, Fact, Message, Reply, Ticket, Timer};
 use super::rules::Rules;
+use crate::behaviour::{IGNORES_SUCCESSORS, NEVER_BACKS_OFF, NEVER_STANDS_ASIDE};
 use crate::starts::{StartCounter, StartNumber};
 use crate::{
     CallId, Context, Deadline, DiskImage, DiskOutcome, Input, Layered, Layers, LocalTime, Machine,
@@ -82,7 +83,7 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
 
     /// Returns the agreement service.
     #[must_use]
-    pub const fn below(&self) -> &D {
+    pub(crate) const fn below(&self) -> &D {
         &self.agreement_service
     }
 
@@ -191,12 +192,17 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
         // The owner of the latest period asks for the next one. Either it continues to lead, or it learned too late
         // that it owned this period.
         let is_owner = self.latest_decree.owner == cx.me().node;
-        if self.agreement_service.is_contended() {
+        if self.agreement_service.is_contended() && !cx.has_bug(NEVER_BACKS_OFF) {
             self.back_off(config, now, cx);
         }
         let is_due =
             is_owner && config.rules.renews_early() || self.others_may_ask_from.is_passed(now);
-        if is_due && !self.lapses.stands_aside(now) {
+        let mut stands_aside = self.lapses.stands_aside(now);
+        if stands_aside != self.lapses.always_stands_aside(now) && cx.has_bug(IGNORES_SUCCESSORS) {
+            stands_aside = !stands_aside;
+        }
+        stands_aside = stands_aside && !cx.has_bug(NEVER_STANDS_ASIDE);
+        if is_due && !stands_aside {
             self.propose_next(config, now, cx);
         } else {
             cx.layer(|cx| self.agreement_service.look(&config.below, cx));

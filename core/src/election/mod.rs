@@ -163,5 +163,3 @@ impl<D: DecreeService + StableHash, R: Rules> StableHash for ElectionProcess<D, 
         }
     }
 }
-
-pub use crate::compat::election::{rules::*, *};

@@ -10,6 +10,7 @@ use super::ElectionProcess;
 use super::decree_service::DecreeService;
 use super::message::{Message, PendingAct, Record, Ticket};
 use super::rules::Rules;
+use crate::behaviour::REFUSES_WAITING_ACT;
 use crate::copies::{self, FoundCopies, MirroredRecord};
 use crate::{
     Context, DiskImage, DiskOutcome, DiskPlace, Input, Layers, Machine, StableHash, Volume,
@@ -76,6 +77,11 @@ impl Resource {
             Input::Message { from, message: Layers::Upper(Message::Act { period, call }) } => {
                 let Some(highest_period) = &mut self.highest_period else { return };
                 *highest_period = period.max(*highest_period);
+                if !self.pending_acts.is_empty() && cx.has_bug(REFUSES_WAITING_ACT) {
+                    for (_, highest_then) in &mut self.pending_acts {
+                        *highest_then = *highest_period;
+                    }
+                }
                 self.pending_acts.push((PendingAct { from, period, call }, *highest_period));
                 self.process_acts(rules, cx);
             }

@@ -13,11 +13,10 @@ pub struct CorrectRules;
 impl Rules for CorrectRules {}
 
 /// The rules of candidates and of the resource.
-#[expect(deprecated, reason = "the methods call their former names, which programs may override")]
 pub trait Rules: Clone + Debug + Send + Sync + 'static {
     /// Returns how long the owner of a period may lead.
     fn hold_duration(&self, terms: &Terms) -> Span {
-        self.hold(terms)
+        terms.hold()
     }
 
     /// Returns the time until which the owner may lead. `from_request` is the deadline that counts from its first
@@ -34,12 +33,12 @@ pub trait Rules: Clone + Debug + Send + Sync + 'static {
 
     /// Returns the start number to put into an attempt.
     fn attempt_start_number(&self, start: StartNumber) -> StartNumber {
-        self.names_start(start)
+        start
     }
 
     /// Returns true if a leader with the deadline `until` still leads when its clock shows `now`.
     fn still_leads(&self, until: Deadline, now: LocalTime) -> bool {
-        self.in_time(until, now)
+        !until.is_passed(now)
     }
 
     /// Returns how long a candidate waits for the end of another node's period. `grant` is the grant of that period,
@@ -56,12 +55,12 @@ pub trait Rules: Clone + Debug + Send + Sync + 'static {
 
     /// Returns true if the resource accepts an act of `period`. `highest_period` is the highest one that it has seen.
     fn accepts_act(&self, highest_period: u64, period: u64) -> bool {
-        self.takes(highest_period, period)
+        period >= highest_period
     }
 
     /// Returns true if the resource may answer an act. `is_durable` is true if the act's period is.
     fn may_answer_act(&self, is_durable: bool) -> bool {
-        self.may_take(is_durable)
+        is_durable
     }
 
     /// Returns true if a client receives its reply when the act is sent, instead of when the resource has answered.
@@ -104,38 +103,4 @@ pub trait Rules: Clone + Debug + Send + Sync + 'static {
     fn checks_after_restart(&self) -> bool {
         true
     }
-
-    // Former names. The bodies are here because programs may override them.
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `hold_duration`"]
-    fn hold(&self, terms: &Terms) -> Span {
-        terms.hold()
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `attempt_start_number`"]
-    fn names_start(&self, start: StartNumber) -> StartNumber {
-        start
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `still_leads`"]
-    fn in_time(&self, until: Deadline, now: LocalTime) -> bool {
-        !until.is_passed(now)
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `accepts_act`"]
-    fn takes(&self, highest_period: u64, period: u64) -> bool {
-        period >= highest_period
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `may_answer_act`"]
-    fn may_take(&self, is_durable: bool) -> bool {
-        is_durable
-    }
 }
-
-pub use crate::compat::election::rules::*;

@@ -26,7 +26,7 @@ pub struct Client<N: RoleKey = RoleId> {
 
 /// The client's state for one role.
 #[derive(Clone, Debug, Default, StableHash)]
-pub struct RoleState {
+pub(crate) struct RoleState {
     wish: Wish,
     /// The epoch in which the client leads, and the deadline of its leadership.
     leadership: Option<(Epoch, Deadline)>,
@@ -166,10 +166,10 @@ impl<N: RoleKey> Client<N> {
     ) {
         match call {
             Call::Want { role, priority } => {
-                self.on_want(config, (role, priority), None, id, cx);
+                self.on_want(config, role, priority, None, id, cx);
             }
             Call::WantFor { role, priority, period } => {
-                self.on_want(config, (role, priority), Some(period), id, cx);
+                self.on_want(config, role, priority, Some(period), id, cx);
             }
             Call::Act { role } => {
                 let now = cx.now();
@@ -233,12 +233,25 @@ impl<N: RoleKey> Client<N> {
         self.send_status(cx);
     }
 
+    /// Leaves all roles, because the process stops. The calls that wait for one end with it.
+    pub(super) fn leave_for_good<R: Rules, L: RoleLog<R, N>>(
+        &mut self,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+    ) {
+        for (role, role_state) in &mut self.roles {
+            role_state.set_wish(None, cx);
+            role_state.stop_leading(*role, StopReason::Left, cx);
+        }
+        self.send_status(cx);
+    }
+
     /// Handles a user's request to lead a role, for one period or until a user asks the client to leave. If there are
     /// several requests, the highest priority and the longest time count until the client gives up the role.
     fn on_want<R: Rules, L: RoleLog<R, N>>(
         &mut self,
         config: &Config<R>,
-        (role, priority): (N, Priority),
+        role: N,
+        priority: Priority,
         period: Option<Span>,
         id: CallId,
         cx: &mut Context<'_, LeadershipProcess<R, N, L>>,

@@ -29,7 +29,7 @@ impl Terms {
 
     /// Returns how long a node may rely on a session of this duration after it sent a renewal.
     #[must_use]
-    pub fn hold_of(&self, duration: Span) -> Span {
+    pub(crate) fn hold_of(&self, duration: Span) -> Span {
         self.rate.usable_time(duration)
     }
 
@@ -76,7 +76,7 @@ pub struct Config<R> {
 impl<R: Rules> Config<R> {
     /// Returns the store on which the leaders of a role act.
     #[must_use]
-    pub fn store_of<N: RoleKey>(&self, role: N) -> ProcessId {
+    pub(crate) fn store_of<N: RoleKey>(&self, role: N) -> ProcessId {
         match self.form {
             ProcessLayout::Processes | ProcessLayout::LibraryAndStore => {
                 ProcessId { node: self.home_of(role), part: STORE }

@@ -36,7 +36,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Library<R, N, L> {
     }
 
     /// Asks to lead a role until the program ends. [`Client::leading_epoch`] shows if it leads.
-    pub fn want(
+    pub(crate) fn want(
         &mut self,
         config: &Config<R>,
         role: N,
@@ -47,13 +47,23 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Library<R, N, L> {
     }
 
     /// Gives up a role, and waits for it again after the clients that wait now.
-    pub fn step_aside(
+    pub(crate) fn step_aside(
         &mut self,
         config: &Config<R>,
         role: N,
         cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         self.run(config, cx, |library, cx| library.client.step_aside(role, cx));
+    }
+
+    /// Leaves all roles, and halts once the log knows that.
+    pub(crate) fn begin_to_stop(
+        &mut self,
+        config: &Config<R>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+    ) {
+        self.run(config, cx, |library, cx| library.client.leave_for_good(cx));
+        self.run(config, cx, |library, cx| library.service.begin_to_stop(config, cx));
     }
 
     /// Returns the service.
@@ -84,6 +94,10 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Library<R, N, L> {
             Input::Call { call: Layers::Upper(_), .. }
             | Input::Message { message: Layers::Upper(Message::Acted { .. }), .. } => {
                 self.run(config, cx, |library, cx| library.client.step(config, input, cx));
+                // A new request for a role must not keep the process alive.
+                if self.service.is_stopping {
+                    self.run(config, cx, |library, cx| library.client.leave_for_good(cx));
+                }
             }
             // The host returns the notices between client and service. They have already been delivered.
             Input::Notice { .. } => {}

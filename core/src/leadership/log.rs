@@ -30,6 +30,9 @@ pub trait RoleLog<R: Rules, N: RoleKey>:
     /// Returns the newest members that this node knows.
     fn members(&self, config: &Self::Config) -> NodeSet;
 
+    /// Returns the other nodes that have recently answered this one.
+    fn heard_nodes(&self) -> NodeSet;
+
     /// Returns true if this node leads the log.
     fn leads(&self) -> bool;
 
@@ -42,6 +45,10 @@ impl<R: Rules, N: RoleKey> RoleLog<R, N> for Log<R, N> {
 
     fn members(&self, config: &Self::Config) -> NodeSet {
         config.members()
+    }
+
+    fn heard_nodes(&self) -> NodeSet {
+        Paxos::heard_nodes(self)
     }
 
     fn leads(&self) -> bool {
@@ -58,6 +65,10 @@ impl<R: Rules, N: RoleKey> RoleLog<R, N> for ChangingLog<R, N> {
 
     fn members(&self, _: &Self::Config) -> NodeSet {
         self.era().members
+    }
+
+    fn heard_nodes(&self) -> NodeSet {
+        self.log().map_or(NodeSet::EMPTY, Paxos::heard_nodes)
     }
 
     fn leads(&self) -> bool {

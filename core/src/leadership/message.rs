@@ -117,7 +117,7 @@ impl fmt::Debug for SessionId {
 }
 
 /// The number of a change to a client's wish for a role. Numbers grow, also after a restart of the client.
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct WishNumber {
     /// The life of the client.
@@ -226,7 +226,7 @@ pub enum Change<N = RoleId> {
 }
 
 /// A change of a role's leader. The changes of a role are numbered from 1, or continue above those of deleted roles.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct LeaderChange {
     /// The number of the change.

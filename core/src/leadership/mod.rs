@@ -53,23 +53,25 @@ mod log;
 mod message;
 mod roles;
 mod rules;
-pub(crate) mod service;
+pub mod service;
 mod store;
 
-pub use client::{Client, RoleState};
+pub use client::Client;
 pub use config::{Config, ProcessLayout, Terms};
 pub use library::Library;
-pub use log::{ChangingLog, Log, RoleLog};
+pub(crate) use log::RoleLog;
+pub use log::{ChangingLog, Log};
 pub use message::{
     Call, Change, Command, Epoch, Fact, LastKnownChange, LeaderChange, Message, News, Notice,
-    Priority, Record, Reply, RoleId, RoleKey, RoleName, SessionId, Status, StopReason, Ticket,
-    Timer, Wish, WishNumber,
+    Priority, Record, Reply, RoleId, RoleKey, RoleName, SessionId, Status, Ticket, Timer, Wish,
+    WishNumber,
 };
 pub use roles::{Holder, MIN_RENEWALS, Role, Roles, Session};
 pub use rules::{CorrectRules, Rules};
 pub use service::Service;
 pub use store::Store;
 
+use crate::machine::STOPS_ON_REQUEST;
 use crate::paxos;
 use crate::starts::{self, CountsStarts, StartNumber};
 use crate::{
@@ -150,6 +152,19 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Machine for LeadershipProcess<R, N,
             Self::Library(library) => library.step(config, input, cx),
         }
     }
+
+    /// A client leaves its roles and ends. A service stays until the log knows that, so no role waits for the end of a session.
+    fn on_stop_request(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
+        match self {
+            Self::Service(service) => service.begin_to_stop(config, cx),
+            Self::Library(library) => library.begin_to_stop(config, cx),
+            Self::Client(client) => {
+                client.leave_for_good(cx);
+                cx.halt(STOPS_ON_REQUEST);
+            }
+            Self::Store(_) => cx.halt(STOPS_ON_REQUEST),
+        }
+    }
 }
 
 impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Layered<L> for LeadershipProcess<R, N, L> {
@@ -206,5 +221,3 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> CountsStarts for LeadershipProcess<
         Layers::Upper(Ticket::Start(number))
     }
 }
-
-pub use crate::compat::leadership::*;

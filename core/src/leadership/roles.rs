@@ -330,7 +330,7 @@ impl Role {
 
     /// Returns the number of a client's last wish that reached the table.
     #[must_use]
-    pub fn last_wish_number(&self, client: ProcessId) -> WishNumber {
+    pub(crate) fn last_wish_number(&self, client: ProcessId) -> WishNumber {
         self.wish_numbers.get(&client).copied().unwrap_or_default()
     }
 
@@ -348,7 +348,7 @@ impl Role {
 
     /// Returns true if a client of `node` waits to lead.
     #[must_use]
-    pub fn is_wanted_on(&self, node: NodeId) -> bool {
+    pub(crate) fn is_wanted_on(&self, node: NodeId) -> bool {
         self.waiting.keys().any(|client| client.node == node)
     }
 

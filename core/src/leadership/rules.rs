@@ -7,7 +7,6 @@ use crate::consensus::AppData;
 use crate::{Deadline, DiskSlot, Life, LocalTime, Span};
 
 /// The rules. The default implementations are correct.
-#[expect(deprecated, reason = "the methods call their former names, which programs may override")]
 pub trait Rules: AppData {
     /// Returns the time from which a node counts the duration of its own session. It sent the renewal at `sent_at`, and
     /// saw it applied at `applied_at`.
@@ -18,7 +17,7 @@ pub trait Rules: AppData {
     /// Returns the number of the next renewal, given that of the last one. Every renewal that is sent has its own
     /// number.
     fn next_renewal_number(&self, last_renewal: u64) -> u64 {
-        self.next_seq(last_renewal)
+        last_renewal + 1
     }
 
     /// Returns how long a node waits for the next renewal of another node's session. That session has the duration
@@ -71,7 +70,7 @@ pub trait Rules: AppData {
     /// Returns true if a service removes a waiting client from the table. `is_gone` is true if the client has ended or
     /// is silent.
     fn removes_waiting_client(&self, is_gone: bool) -> bool {
-        self.withdraws(is_gone)
+        is_gone
     }
 
     /// Returns true if the wish of a client that already waits in the table is sent to the log once more. `has_changed`
@@ -82,7 +81,7 @@ pub trait Rules: AppData {
 
     /// Returns the priority by which a waiting client is elected.
     fn election_priority(&self, priority: Priority) -> Priority {
-        self.urgency(priority)
+        priority
     }
 
     /// Returns true if a client ignores its election in `epoch`, because it has already left `left_epoch`.
@@ -114,7 +113,7 @@ pub trait Rules: AppData {
     /// Returns true if a session may expire. Its last renewal has the number `last_renewal`. The last one that the node
     /// reporting the expiry has seen has the number `last_seen`.
     fn may_expire(&self, last_renewal: u64, last_seen: u64) -> bool {
-        self.is_idle(last_renewal, last_seen)
+        last_renewal == last_seen
     }
 
     /// Returns true if a restarted service takes over the open session of its node, with the roles of its clients.
@@ -142,7 +141,7 @@ pub trait Rules: AppData {
 
     /// Returns true if a change that names `change_epoch` applies to a role whose current epoch is `current_epoch`.
     fn is_current_epoch(&self, change_epoch: Epoch, current_epoch: Epoch) -> bool {
-        self.concerns(change_epoch, current_epoch)
+        change_epoch == current_epoch
     }
 
     /// Returns the epoch of the next leader. The last election of the role had `last_epoch`, and `is_same_leader` is
@@ -153,7 +152,7 @@ pub trait Rules: AppData {
 
     /// Returns true if the end of a session frees a role. It has already freed `freed_count` other roles.
     fn frees_next_role(&self, freed_count: usize) -> bool {
-        self.frees(freed_count)
+        true
     }
 
     /// Returns true if the end of a session removes the node's waiting clients.
@@ -196,7 +195,7 @@ pub trait Rules: AppData {
 
     /// Returns true if a restarted store reads the epochs that it saw before.
     fn remembers_epochs(&self) -> bool {
-        self.remembers()
+        true
     }
 
     /// Returns true if a restarted store serves actions. `has_records` is true if it found epochs on its disk.
@@ -263,50 +262,6 @@ pub trait Rules: AppData {
     /// Returns true if the session that follows an expired one has a new identifier. `was_renewed` is true if a renewal
     /// of the expired session was applied.
     fn numbers_session_anew(&self, was_renewed: bool) -> bool {
-        true
-    }
-
-    // Former names. The bodies are here because programs may override them.
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `next_renewal_number`"]
-    fn next_seq(&self, last_renewal: u64) -> u64 {
-        last_renewal + 1
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `removes_waiting_client`"]
-    fn withdraws(&self, is_gone: bool) -> bool {
-        is_gone
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `election_priority`"]
-    fn urgency(&self, priority: Priority) -> Priority {
-        priority
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `may_expire`"]
-    fn is_idle(&self, last_renewal: u64, last_seen: u64) -> bool {
-        last_renewal == last_seen
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `is_current_epoch`"]
-    fn concerns(&self, change_epoch: Epoch, current_epoch: Epoch) -> bool {
-        change_epoch == current_epoch
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `frees_next_role`"]
-    fn frees(&self, freed_count: usize) -> bool {
-        true
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `remembers_epochs`"]
-    fn remembers(&self) -> bool {
         true
     }
 }

@@ -3,17 +3,19 @@
 //!
 //! The service *reconciles* roles: it compares the table with the status of its clients, proposes the changes that the
 //! table lacks, and informs the clients that lead. It does this for single roles when a client or the log reports a
-//! change, and for all roles at regular intervals and when the log has a new leader. So lost messages are repeated. If
-//! this node does not lead the log, it sends its proposals to the leader's service.
+//! change, and for all roles at regular intervals and when the log has a new leader. So lost messages are repeated, at the
+//! pace of the `outbox`. If this node does not lead the log, it sends its proposals to the leader's service.
 //!
 //! A *session* is the right of a node's clients to lead. The node keeps it open by renewals, which are entries in the
 //! log. If it misses them for too long, the session *lapses* on this node, and *expires* in the table.
 
 mod backlog;
+mod outbox;
 mod sessions;
-pub(crate) mod silences;
+pub mod silences;
 
 use self::backlog::Backlog;
+use self::outbox::{Outbox, Turn};
 use self::silences::EarlierSilences;
 use super::client_state::{ClientState, LeaderAction, missing_change};
 use super::message::{
@@ -23,11 +25,13 @@ use super::message::{
 use super::roles::{Role, Roles};
 use super::rules::Rules;
 use super::{Config, LeadershipProcess, Log, RoleLog, SERVICE};
+use crate::behaviour::{KEEPS_WITHDRAWN_WISH, NO_BACKLOG, REPEATS_ALL_WISHES};
 use crate::consensus::ProposeError;
+use crate::leadership::service::sessions::Renewal;
 use crate::starts::StartCounter;
 use crate::{
-    CallId, Context, Deadline, DiskImage, DiskOutcome, Input, Layered, Layers, Life, LocalTime,
-    Machine, NodeId, NodePart, ProcessId, StableHash, Window,
+    CallId, Context, Deadline, DiskImage, DiskOutcome, Fingerprint, Input, Layered, Layers, Life,
+    LocalTime, Machine, NodeId, NodePart, NodeSet, ProcessId, StableHash, Window,
 };
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
@@ -42,6 +46,11 @@ pub struct Service<R: Rules, N: RoleKey = RoleId, L = Log<R, N>> {
     log: Box<L>,
     /// The changes for which the log has no room yet. It is empty unless this node leads the log.
     backlog: Backlog<N>,
+    /// This field and the next one have no effect in a search.
+    #[stable_hash(skip)]
+    outbox: Outbox<N>,
+    #[stable_hash(skip)]
+    beat_count: u32,
     starts: StartCounter,
     /// The number of sessions that have lapsed since this start.
     lapse_count: u32,
@@ -71,6 +80,9 @@ pub struct Service<R: Rules, N: RoleKey = RoleId, L = Log<R, N>> {
     rules: PhantomData<fn() -> R>,
     /// The roles that no client leads or wants, with their last epochs, and the time from which each may be deleted.
     unused_roles: LiteMap<N, (Epoch, Deadline)>,
+    /// True once the process was asked to stop. A search never asks that.
+    #[stable_hash(skip)]
+    pub(crate) is_stopping: bool,
 }
 
 /// The last renewal that this node has seen of another node's session.
@@ -81,6 +93,13 @@ struct SeenSession {
     renewal: u64,
     /// The time at which this node may report that the session has expired.
     expires_at: Deadline,
+}
+
+/// The way of a proposal: straight to the leader, or through a node that passes it on.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Route {
+    ToLeader,
+    ViaFollower,
 }
 
 impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
@@ -97,6 +116,8 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         Self {
             log: Box::new(log),
             backlog: Backlog::new(),
+            outbox: Outbox::new(),
+            beat_count: 0,
             starts,
             lapse_count: 0,
             last_renewal: 0,
@@ -113,6 +134,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
             last_reconciled: LiteMap::new(),
             rules: PhantomData,
             unused_roles: LiteMap::new(),
+            is_stopping: false,
         }
     }
 
@@ -132,6 +154,8 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
             Ok(input) => self.step_log(config, input, cx),
             Err(Input::Timer(Layers::Upper(Timer::Beat))) => {
                 cx.arm(Layers::Upper(Timer::Beat), Window::exactly(config.terms.beat));
+                self.beat_count = self.beat_count.wrapping_add(1);
+                self.outbox.on_beat(!self.renewal_times.is_empty());
                 self.reconcile_all(config, cx);
             }
             Err(Input::Message {
@@ -142,7 +166,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
                 if let Err(ProposeError::NotLeader { hint: Some(leader) }) = result
                     && pass_on
                 {
-                    send_proposal(leader, command, false, cx);
+                    send_proposal(leader, command, Route::ToLeader, cx);
                 }
             }
             Err(Input::Notice { from, notice: Layers::Upper(Notice::Status(status)) }) => {
@@ -167,6 +191,54 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
             }
             Err(_) => {}
         }
+        while let Some(Turn { change, is_repetition }) = self
+            .outbox
+            .take_turn((self.lapse_count, self.last_renewal), |id| role_state(self.log.app(), id))
+        {
+            if !self.is_void(config, change, cx) {
+                self.send_change(config, change, is_repetition, cx);
+            }
+        }
+        if self.is_stopping {
+            self.stop_if_free(config, cx);
+        }
+    }
+
+    pub(super) fn begin_to_stop(
+        &mut self,
+        config: &Config<R>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+    ) {
+        self.is_stopping = true;
+        self.stop_if_free(config, cx);
+    }
+
+    /// Ends the session, hands the log over and halts, once no client of this node leads a role or waits for one.
+    ///
+    /// No client relies on the session then. If it stayed open, the next start might have to wait for its expiry.
+    fn stop_if_free(
+        &mut self,
+        config: &Config<R>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+    ) {
+        let node = cx.me().node;
+        let is_in_use = |role: &Role| {
+            role.holder.is_some_and(|holder| holder.client.node == node)
+                || self
+                    .clients
+                    .keys()
+                    .any(|part| role.is_wanted_by(ProcessId { node, part: *part }))
+        };
+        if self.log.app().roles().any(|(_, role)| is_in_use(role)) {
+            return;
+        }
+        if let Some(session) =
+            self.log.app().session(node).filter(|it| it.is_open && it.id == self.own_session_id())
+        {
+            let end = Change::Expire { node, session: session.id, seq: self.last_renewal };
+            self.send_change(config, end, false, cx);
+        }
+        cx.layer(|cx| self.log.on_stop_request(&config.log, cx));
     }
 
     fn step_log(
@@ -183,6 +255,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
             self.log.leader_hint(&config.log).filter(|leader| Some(*leader) != leader_before);
         if new_leader.is_some() {
             // Proposals made while the log had no leader are lost.
+            self.outbox.on_new_leader();
             self.reconcile_all(config, cx);
         } else if self.log.applied() > applied_before {
             self.on_applied(config, cx);
@@ -262,7 +335,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         let now = cx.now();
         let had_session = self.session_until.is_some();
         let mut changes = Vec::new();
-        self.renew_session(config, me, now, false, &mut changes);
+        self.renew_session(config, me, now, Renewal::Early, &mut changes);
         for change in changes {
             self.propose(config, change, cx);
         }
@@ -273,7 +346,11 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
             role.holder.is_some_and(|holder| holder.client.node == me)
                 && self.last_reconciled.get(id) != Some(&(role.epoch, role.moves_to))
         };
-        let roles = self.log.app().roles().filter(has_changed).map(|(id, _)| id).collect();
+        let table = self.log.app();
+        let mut roles: BTreeSet<_> = table.roles().filter(has_changed).map(|(id, _)| id).collect();
+        let session = table.session(me).filter(|it| it.id.start == self.starts.current);
+        let renewal = session.map(|session| (session.id.lapses, session.seq));
+        roles.append(&mut self.outbox.on_applied(renewal, |id| role_state(table, id)));
         self.reconcile_roles(config, roles, cx);
         self.notify_watchers(config, cx);
     }
@@ -288,7 +365,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         let me = cx.me().node;
         let now = cx.now();
         let mut changes = Vec::new();
-        self.renew_session(config, me, now, true, &mut changes);
+        self.renew_session(config, me, now, Renewal::Due, &mut changes);
         self.expire_sessions(config, now, &mut changes);
         self.store_silences(config, now, cx);
         changes.extend(self.home_moves(config, me, now));
@@ -324,6 +401,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         let mut changes = Vec::new();
         let me = cx.me().node;
         for id in roles {
+            self.outbox.on_reconciling(id);
             self.reconcile_leader(config, id, until, now, &mut changes, cx);
             self.withdraw_ended_clients(config, id, now, &mut changes, me);
             while let Some((_, part, wish)) = wishes.next_if(|(wished, ..)| *wished == id) {
@@ -524,31 +602,71 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         });
     }
 
-    /// Proposes a change, or sends it to the leader of the log.
+    /// Sends a change at once, or leaves it to the outbox.
     fn propose(
         &mut self,
         config: &Config<R>,
         change: Change<N>,
         cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
+        if !(Self::paces_changes(config, cx) && self.outbox.add(change)) {
+            self.send_change(config, change, false, cx);
+        }
+    }
+
+    /// Proposes a change, or sends it to the leader of the log.
+    fn send_change(
+        &mut self,
+        config: &Config<R>,
+        change: Change<N>,
+        is_repetition: bool,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+    ) {
         let command = Command { rules: config.rules.clone(), change };
         let result = self.propose_to_log(config, &command, cx);
         let Err(ProposeError::NotLeader { hint }) = result else { return };
-        // If renewals are missing, the known leader may have failed or be unreachable. So the command goes to all other
-        // nodes. The leader proposes it, and the others pass it on.
-        let trusts_hint = self.session_until.is_some() && self.renewal_times.len() <= 1;
+        let trusts_hint =
+            self.session_until.is_some() && self.renewal_times.len() <= 1 && !is_repetition;
         if trusts_hint && let Some(leader) = hint {
-            return send_proposal(leader, command, false, cx);
+            return send_proposal(leader, command, Route::ToLeader, cx);
         }
         // A spare or a removed node proposes nothing.
+        let me = cx.me().node;
         let mut others = self.log.members(&config.log);
-        let is_member = others.remove(cx.me().node);
-        if !is_member {
+        if !others.remove(me) {
             return;
         }
-        for node in others.iter() {
-            send_proposal(node, command.clone(), true, cx);
+        if Self::paces_changes(config, cx) {
+            // Every node watches the sessions, so one that cannot keep its own need not add to the load.
+            if matches!(change, Change::Expire { node, .. } if node != me) {
+                return;
+            }
+            others = self.next_relays(others, hint);
         }
+        for node in others.iter() {
+            send_proposal(node, command.clone(), Route::ViaFollower, cx);
+        }
+    }
+
+    /// Returns the nodes that get a change if renewals or an earlier attempt are missing: the known leader, which may be out of reach,
+    /// and another node that can pass the change on. These take turns, because copies from all of them would overload a busy leader.
+    fn next_relays(&self, others: NodeSet, leader: Option<NodeId>) -> NodeSet {
+        let mut relays = NodeSet::from_iter(leader);
+        let mut followers = others.difference(relays);
+        let heard = followers.intersection(self.log.heard_nodes());
+        if !heard.is_empty() {
+            followers = heard;
+        }
+        let turn = self.beat_count.checked_rem(followers.len()).unwrap_or(0);
+        if let Some(follower) = followers.iter().nth(turn as usize) {
+            relays.insert(follower);
+        }
+        relays
+    }
+
+    /// Returns false in a search, which delays and loses each message in all ways anyway, and with the planted bug.
+    fn paces_changes(config: &Config<R>, cx: &mut Context<'_, LeadershipProcess<R, N, L>>) -> bool {
+        !config.log.is_searched && !cx.has_bug(REPEATS_ALL_WISHES)
     }
 
     /// Proposes a command, unless this node has proposed it already and it is not applied yet. If the log is full, the
@@ -562,14 +680,27 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         command: &Command<R, N>,
         cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) -> Result<(), ProposeError> {
-        if self.log.is_in_progress(command) {
+        if self.log.is_in_progress(command)
+            || self.is_applied_renewal(command.change) && Self::paces_changes(config, cx)
+        {
             return Ok(());
         }
         let result = cx.layer(|cx| self.log.propose(&config.log, command.clone(), cx));
-        if let Err(ProposeError::Overloaded) = result {
-            self.backlog.push(command.change);
+        if let Err(ProposeError::Overloaded) = result
+            && !cx.has_bug(NO_BACKLOG)
+        {
+            if cx.has_bug(KEEPS_WITHDRAWN_WISH) {
+                self.backlog.push_beside_other_kinds(command.change);
+            } else {
+                self.backlog.push(command.change);
+            }
         }
         result
+    }
+
+    fn is_applied_renewal(&self, change: Change<N>) -> bool {
+        let Change::Renew { node, session, seq } = change else { return false };
+        self.log.app().session(node).is_some_and(|it| (it.id, it.seq) >= (session, seq))
     }
 
     /// Proposes waiting changes until the log is full. A node that no longer leads the log drops them.
@@ -579,11 +710,8 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
     ) {
         while let Some(change) = self.backlog.next() {
-            // Since this service asked for one of its home roles, its session may have lapsed or its clients ended.
-            let is_void = matches!(change, Change::Move { to, goes_home: true, .. } if to == cx.me().node)
-                && !self.home_moves(config, cx.me().node, cx.now()).contains(&change);
             let command = Command { rules: config.rules.clone(), change };
-            if !is_void
+            if !self.is_void(config, change, cx)
                 && let Err(ProposeError::Overloaded) =
                     cx.layer(|cx| self.log.propose(&config.log, command, cx))
             {
@@ -592,6 +720,21 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
             self.backlog.remove(change);
         }
     }
+
+    /// Since this service asked for one of its home roles, its session may have lapsed or its clients ended.
+    fn is_void(
+        &mut self,
+        config: &Config<R>,
+        change: Change<N>,
+        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+    ) -> bool {
+        matches!(change, Change::Move { to, goes_home: true, .. } if to == cx.me().node)
+            && !self.home_moves(config, cx.me().node, cx.now()).contains(&change)
+    }
+}
+
+fn role_state<R: Rules, N: RoleKey>(table: &Roles<R, N>, id: N) -> Fingerprint {
+    table.role(id).map_or(Fingerprint(0), Fingerprint::of)
 }
 
 /// Returns the state of a client. A client that has sent no status counts as silent from `silent_from` on, because it
@@ -604,16 +747,16 @@ fn client_state<N: RoleKey>(
     clients.entry(part).or_insert_with(|| ClientState::new(silent_from))
 }
 
-/// Asks the service of another node to propose a command. With `pass_on`, a node that does not lead sends it on to the
+/// Asks the service of another node to propose a command. With `Route::ViaFollower`, a node that does not lead sends it on to the
 /// leader.
 fn send_proposal<R: Rules, N: RoleKey, L: RoleLog<R, N>>(
     node: NodeId,
     command: Command<R, N>,
-    pass_on: bool,
+    route: Route,
     cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
 ) {
     let to = ProcessId { node, part: SERVICE };
-    cx.send(to, Layers::Upper(Message::Propose { command, pass_on }));
+    cx.send(to, Layers::Upper(Message::Propose { command, pass_on: route == Route::ViaFollower }));
 }
 
 impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> fmt::Display for Service<R, N, L> {

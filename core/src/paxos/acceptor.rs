@@ -221,7 +221,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
             && config.rules.may_displace(false, matches!(entry, LogEntry::Noop))
         {
             let area = self.log.append(ballot, entry.clone());
-            return self.write_acceptance(config, ballot, (slot, area), entry, cx);
+            return self.write_acceptance(config, ballot, slot, area, entry, cx);
         }
         let Some(slot_state) = self.log.get_or_grow(slot, max_length) else {
             cx.probe("paxos/accept-out-of-reach");
@@ -243,7 +243,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
             cx.probe("paxos/faulty-slot-healed");
         }
         let area = slot_state.replace(ballot, entry.clone());
-        self.write_acceptance(config, ballot, (slot, area), entry, cx);
+        self.write_acceptance(config, ballot, slot, area, entry, cx);
     }
 
     /// Writes an acceptance to the disk, and requests the sync after which it is answered.
@@ -251,7 +251,8 @@ impl<A: App, R: Rules> Paxos<A, R> {
         &mut self,
         config: &Config<R>,
         ballot: Ballot,
-        (slot, area): (LogSlot, EntryArea),
+        slot: LogSlot,
+        area: EntryArea,
         entry: LogEntry<A>,
         cx: &mut Context<'_, Self>,
     ) {
@@ -314,6 +315,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
             slot_state.needs_reply = false;
         }
         if ballot.node == config.me() {
+            self.election.usefulness.on_vote(ballot);
             self.on_own_acceptance(config, slot, cx);
             self.on_accepted(config, config.me(), ballot, slot, cx);
         } else {

@@ -10,6 +10,7 @@
 //! votes, and reports the lost entries.
 
 use super::acceptor::{Acceptor, SavedPromise};
+use super::catch_up::CutEntries;
 use super::election::Election;
 use super::log::{Log, SlotState};
 use super::message::{Ballot, Ticket};
@@ -123,6 +124,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
                 current_write: None,
                 erased_below: LogSlot::FIRST,
                 transfers: Transfers::default(),
+                cut_entries: CutEntries::new(),
             },
             election: Election::new(config.members(), promised),
             role: Role::Follower,

@@ -1,7 +1,7 @@
 //! The configuration of a node, validated once.
 
 use super::message::ClusterId;
-use crate::internal::Adaptation;
+use crate::behaviour::Adaptation;
 use crate::{Fingerprint, NodeId, NodeSet, Ppm, ProcessId, Span, StableHash, Window};
 use core::fmt;
 
@@ -91,7 +91,7 @@ pub struct Config<R> {
     members: NodeSet,
     pub(super) expects_stops: bool,
     #[stable_hash(skip)]
-    pub(super) is_searched: bool,
+    pub(crate) is_searched: bool,
     #[stable_hash(skip)]
     pub(crate) adaptation: Adaptation,
 }
@@ -272,7 +272,7 @@ impl<R> Config<R> {
 
     /// Returns true if `process` is another node's consensus process in this cluster. `me` is this process.
     #[must_use]
-    pub fn is_peer(&self, me: ProcessId, process: ProcessId) -> bool {
+    pub(crate) fn is_peer(&self, me: ProcessId, process: ProcessId) -> bool {
         self.members.contains(process.node) && process.part == me.part && process != me
     }
 

@@ -16,6 +16,9 @@
 //! gives up and does not run again for some rounds, because another node may reach the missing nodes or not
 //! need them.
 //!
+//! The answers of a round are as old as the round. So a node that has meanwhile promised another node's ballot does not run:
+//! otherwise each node would depose the one whose round ended just before its own.
+//!
 //! A node whose round was slow waits for one more round before it runs, so that a faster node wins if there is one.
 //!
 //! Safety does not depend on this file. Time is counted in rounds. The host chooses their lengths at random
@@ -26,6 +29,7 @@ use super::rules::{ReplyCount, Rules};
 use super::stuck_leader::Usefulness;
 use super::timeouts::Timeouts;
 use super::{Config, Paxos, Role, StepDownReason};
+use crate::behaviour::RUNS_AFTER_PROMISE;
 use crate::consensus::{App, LogSlot};
 use crate::{Context, NodeId, NodeMap, NodeSet, StableHash};
 
@@ -122,6 +126,12 @@ impl Election {
         self.views[node] = None;
     }
 
+    pub(super) const fn run_above(&mut self, highest: Ballot, me: NodeId) {
+        self.candidacy = Ballot { round: highest.round.saturating_add(1), node: me };
+        self.elected = self.candidacy;
+        self.is_happy = true;
+    }
+
     /// Abandons a ballot. To lead again, this node must be elected with a new one.
     pub(super) fn abandon(&mut self, ballot: Ballot) {
         if self.candidacy == ballot {
@@ -181,6 +191,7 @@ impl Election {
         config: &Config<R>,
         promised: Ballot,
         is_fit_to_lead: bool,
+        heeds_promise: bool,
         is_slow: impl FnOnce() -> bool,
     ) {
         let me = config.me();
@@ -198,7 +209,8 @@ impl Election {
         self.is_happy = self.accepts_leader(&config.rules, is_quorum);
         let is_any_happy = self.received_views().any(|(_, view)| view.is_happy);
         let is_connected = is_quorum(self.answered_nodes());
-        let may_run = is_fit_to_lead && self.abstain_rounds == 0;
+        let awaits_other = heeds_promise && promised > self.elected;
+        let may_run = is_fit_to_lead && self.abstain_rounds == 0 && !awaits_other;
         self.abstain_rounds = self.abstain_rounds.saturating_sub(1);
         if self.is_happy || is_any_happy {
             self.yielded_rounds = 0;
@@ -214,9 +226,7 @@ impl Election {
         } else if may_take_over {
             let highest_reported = self.received_views().map(|(_, view)| view.elected).max();
             let highest = self.elected.max(promised).max(highest_reported.unwrap_or(Ballot::NONE));
-            self.candidacy = Ballot { round: highest.round.saturating_add(1), node: me };
-            self.elected = self.candidacy;
-            self.is_happy = true;
+            self.run_above(highest, me);
         }
         // This node promised a ballot that is not elected as far as it knows: the prepare message arrived before the
         // owner's next answer. It gives the owner a round to lead, instead of competing with it.
@@ -245,8 +255,13 @@ impl<A: App, R: Rules> Paxos<A, R> {
     pub(super) fn on_round_end(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
         let is_fit_to_lead = self.is_fit_to_lead(config);
         let is_round_slow = self.election.timeouts.is_own_round_slow();
+        let promised = self.acceptor.promised;
+        // A search ends rounds at any time, so it tries the duels anyway.
+        let heeds_promise = promised > self.election.elected
+            && !config.is_searched
+            && !cx.has_bug(RUNS_AFTER_PROMISE);
         let is_slow = || is_round_slow && Self::avoids_slow_leaders(config, cx);
-        self.election.evaluate_round(config, self.acceptor.promised, is_fit_to_lead, is_slow);
+        self.election.evaluate_round(config, promised, is_fit_to_lead, heeds_promise, is_slow);
         if self.election.may_lead {
             self.step_down_if_necessary(config, cx);
             let election = &self.election;
@@ -362,6 +377,11 @@ impl<A: App, R: Rules> Paxos<A, R> {
     fn catch_up(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
         let is_stuck = self.last_applied == self.election.applied_at_round_start;
         self.election.applied_at_round_start = self.last_applied;
+        for (node, view) in self.election.received_views() {
+            if view.chosen_upto.next() >= self.log.start() {
+                self.snapshots.cut_entries.remove_receiver(node);
+            }
+        }
         let most_advanced = self.election.received_views().max_by_key(|(_, view)| view.chosen_upto);
         if let Some((node, view)) = most_advanced
             && view.chosen_upto > self.last_applied

@@ -42,6 +42,7 @@ impl<A: App, R: Rules> Explorable for Paxos<A, R> {
                 !sender_events.fires
                     || sender.is_some_and(|asker| !asker.election.is_current_round(*round))
             }
+            Body::TakeOver { .. } => false,
             Body::Tell { round, .. } => {
                 !receiver_events.fires || !self.election.is_current_round(*round)
             }

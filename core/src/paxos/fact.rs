@@ -58,6 +58,8 @@ pub enum StepDownReason {
     Unheard,
     /// The election found a higher ballot, or this node is no longer happy with its own.
     Unelected,
+    /// The node was asked to stop, and names a successor.
+    HandsOver,
 }
 
 /// The data that a node found lost on its disk at boot.
@@ -70,5 +72,3 @@ pub enum Damage {
     /// The snapshot below the log, or the pointer to it, is lost.
     Snapshot,
 }
-
-pub use crate::compat::paxos::fact::*;

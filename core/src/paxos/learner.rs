@@ -12,6 +12,7 @@ use super::message::{Ballot, Batch, Body, Reply};
 use super::record::{self, Record};
 use super::rules::Rules;
 use super::{Config, Paxos};
+use crate::behaviour::CUTS_LOG_UNDER_SNAPSHOT;
 use crate::consensus::{App, Applied, LogEntry, LogSlot, Operation};
 use crate::{Context, NodeId};
 use alloc::sync::Arc;
@@ -117,24 +118,43 @@ impl<A: App, R: Rules> Paxos<A, R> {
         if first_slot > self.last_applied {
             return;
         }
-        if first_slot < self.log.start() {
-            // A proposer gives up after a few rounds without its snapshot, and the whole cluster waits for it.
-            let is_paced = Self::has_newest_timing(config) && self.acceptor.promised.node != to;
-            if let Some(snapshot) = &self.snapshots.latest
-                && (!is_paced || self.snapshots.transfers.begin(to, first_slot))
-            {
-                Self::send(config, to, Body::Snapshot(Arc::clone(snapshot)), cx);
-            }
-            return;
+        let mut cut_entries = self.snapshots.cut_entries.starting_at(first_slot);
+        cut_entries.take_if(|_| cx.has_bug(CUTS_LOG_UNDER_SNAPSHOT));
+        if first_slot < self.log.start() && cut_entries.is_none() {
+            drop(cut_entries);
+            return self.send_snapshot(config, to, first_slot, cx);
         }
         let batch = if cx.rarely("paxos/batch-of-one") { 1 } else { config.settings().batch };
         let max_count = usize::try_from(batch).unwrap_or(usize::MAX);
         let chosen =
             self.log.iter_from(first_slot).take_while(|(slot, _)| *slot <= self.last_applied);
-        let entries =
-            chosen.take(max_count).map(|(_, slot_state)| slot_state.entry.clone()).collect();
+        let entries = match cut_entries {
+            Some(entries) => entries.take(max_count).cloned().collect(),
+            None => {
+                chosen.take(max_count).map(|(_, slot_state)| slot_state.entry.clone()).collect()
+            }
+        };
         let batch = Batch { first: first_slot, entries, chosen_upto: self.last_applied };
         Self::send(config, to, Body::Chosen(Arc::new(batch)), cx);
+    }
+
+    fn send_snapshot(
+        &mut self,
+        config: &Config<R>,
+        to: NodeId,
+        first_slot: LogSlot,
+        cx: &mut Context<'_, Self>,
+    ) {
+        // A proposer gives up after a few rounds without its snapshot, and the whole cluster waits for it.
+        let is_paced = Self::has_newest_timing(config) && self.acceptor.promised.node != to;
+        if let Some(snapshot) = &self.snapshots.latest
+            && (!is_paced || self.snapshots.transfers.begin(to, first_slot))
+        {
+            Self::send(config, to, Body::Snapshot(Arc::clone(snapshot)), cx);
+            if !config.is_searched {
+                self.snapshots.cut_entries.add_receiver(to);
+            }
+        }
     }
 
     /// Stores chosen entries from another node, and fetches more if some are still missing.

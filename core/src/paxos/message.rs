@@ -174,6 +174,11 @@ pub enum Body<A: App> {
     Chosen(Arc<Batch<A>>),
     /// Catch-up: a snapshot, if the log no longer contains the requested slot.
     Snapshot(Arc<Snapshot<A>>),
+    /// The leader has given up its ballot because it must stop, and asks the receiver to run.
+    TakeOver {
+        /// That ballot.
+        ballot: Ballot,
+    },
 }
 
 /// Phase 1b: a promise, with all entries that the acceptor holds from `first` on.
@@ -382,5 +387,3 @@ pub enum Reply<A: App> {
         hint: Option<NodeId>,
     },
 }
-
-pub use crate::compat::paxos::message::*;

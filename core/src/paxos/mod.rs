@@ -11,7 +11,7 @@
 //! | `prepare`, `phase1_results` | phase 1, once per ballot for all slots |
 //! | `replicate`, `acceptor` | phase 2, once per slot |
 //! | `learner` | applies chosen entries in order and fetches missing ones |
-//! | `snapshot` | replaces the beginning of the log with a snapshot |
+//! | `snapshot`, `catch_up` | replace the beginning of the log with a snapshot, and let a node that lags catch up from one |
 //! | `client` | turns requests into log entries and answers them |
 //! | `lease` | lets the leader answer reads from its own state |
 //! | `eras` | changes the members, by a machine around this one |
@@ -65,6 +65,7 @@
 
 mod acceptor;
 mod boot;
+mod catch_up;
 mod client;
 pub mod config;
 mod display;
@@ -72,6 +73,8 @@ mod election;
 pub mod eras;
 mod explore;
 pub mod fact;
+mod former_patience;
+mod hand_over;
 mod learner;
 mod lease;
 mod log;
@@ -227,6 +230,11 @@ impl<A: App, R: Rules> Machine for Paxos<A, R> {
             self.propose_open_slots(config, cx);
         }
     }
+
+    fn on_stop_request(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
+        self.hand_over(config, cx);
+        cx.halt(crate::machine::STOPS_ON_REQUEST);
+    }
 }
 
 impl<A: App, R: Rules> Paxos<A, R> {
@@ -241,7 +249,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
 
     /// Returns true if this node leads and has proposed the command in a slot that it has not applied yet.
     #[must_use]
-    pub fn is_in_progress(&self, command: &A::Command) -> bool {
+    pub(crate) fn is_in_progress(&self, command: &A::Command) -> bool {
         let Role::Leader(leader) = &self.role else { return false };
         let slots = (self.last_applied.next().0..leader.next_slot().0).map(LogSlot);
         let mut entries = slots.filter_map(|slot| self.log.get(slot));
@@ -294,6 +302,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
                 self.on_grant(config, from, ballot, sequence, cx);
             }
             Body::Release { ballot } => self.on_release(config, ballot, cx),
+            Body::TakeOver { ballot } => self.on_take_over(config, ballot, cx),
             Body::Ask { round } => self.on_ask(config, from, round, cx),
             Body::Tell { round, candidacy, elected, happy, chosen_upto } => {
                 let view =
@@ -370,5 +379,3 @@ impl<A: App, R: Rules> Paxos<A, R> {
         }
     }
 }
-
-pub use crate::compat::paxos::{fact::*, message::*, rules::*};

@@ -203,8 +203,6 @@ pub fn initial_records<A: App>(cluster: ClusterId, node: NodeId) -> [(DiskPlace,
     ]
 }
 
-pub use crate::compat::paxos::record::*;
-
 #[cfg(test)]
 mod tests {
     use super::*;

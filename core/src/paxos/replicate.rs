@@ -27,6 +27,9 @@ pub(super) struct Leader<A: App> {
     pub(super) refusing_nodes: NodeSet,
     /// The nodes that answered in this ballot during this heartbeat round.
     pub(super) responders: NodeSet,
+    /// The follower that has last accepted an entry before it was chosen. It is neither slow nor behind. A search never hands over.
+    #[stable_hash(skip)]
+    pub(super) fast_follower: Option<NodeId>,
     /// The number of consecutive rounds in which no majority answered.
     pub(super) unanswered_rounds: u32,
     /// The end of the slots proposed before this round. Their accept messages may be lost.
@@ -115,6 +118,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
             phase1: Some(Box::new(phase1)),
             refusing_nodes: NodeSet::EMPTY,
             responders: NodeSet::EMPTY,
+            fast_follower: None,
             unanswered_rounds: 0,
             resend_below: first_unapplied,
             sequence: 0,
@@ -265,10 +269,16 @@ impl<A: App, R: Rules> Paxos<A, R> {
             return;
         };
         proposal.votes.add(from);
-        if !config.rules.is_quorum(proposal.votes, config.settings().members) {
+        let is_chosen = config.rules.is_quorum(proposal.votes, config.settings().members);
+        if is_chosen {
+            proposal.state = ProposalState::Chosen;
+        }
+        if from != config.me() {
+            leader.fast_follower = Some(from);
+        }
+        if !is_chosen {
             return;
         }
-        proposal.state = ProposalState::Chosen;
         if let Some(slot_state) = self.log.get_mut(slot) {
             slot_state.is_chosen = true;
         }

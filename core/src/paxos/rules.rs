@@ -64,7 +64,6 @@ pub enum RequestProgress {
 }
 
 /// The rules of an acceptor.
-#[expect(deprecated, reason = "the methods call their former names, which programs may override")]
 pub trait AcceptorRules: Send + Sync {
     /// Returns true if the acceptor may promise `ballot` after promising `promised` (phase 1).
     fn may_promise(&self, promised: Ballot, ballot: Ballot) -> bool {
@@ -122,7 +121,7 @@ pub trait AcceptorRules: Send + Sync {
     /// Returns true if a promise lists the entries lost from the disk, so that it does not count for their
     /// slots.
     fn reports_lost_slots(&self) -> bool {
-        self.tells_faulty_slots()
+        true
     }
 
     /// Returns true if a node may vote after its disk lost the format record, the promise or the snapshot.
@@ -167,18 +166,9 @@ pub trait AcceptorRules: Send + Sync {
     fn erases_what_is_cut(&self) -> bool {
         true
     }
-
-    // Former names. The bodies are here because programs may override them.
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `reports_lost_slots`"]
-    fn tells_faulty_slots(&self) -> bool {
-        true
-    }
 }
 
 /// The rules of a proposer.
-#[expect(deprecated, reason = "the methods call their former names, which programs may override")]
 pub trait ProposerRules {
     /// Returns true if the proposer may use a ballot when its own promise has this number of durable copies. If
     /// a crash erased the promise, the restarted node would use the ballot twice.
@@ -194,14 +184,14 @@ pub trait ProposerRules {
 
     /// Returns true if a promise or refusal that names `reply_ballot` counts for the proposer of `ballot`.
     fn counts_reply(&self, ballot: Ballot, reply_ballot: Ballot) -> bool {
-        self.counts_for(ballot, reply_ballot)
+        reply_ballot == ballot
     }
 
     /// Returns true if the proposer asks an acceptor again after a missing answer or a refusal. The higher
     /// promise behind the refusal may never have become durable, so a restarted acceptor may accept this
     /// ballot.
     fn repeats_prepare(&self, has_refused: bool) -> bool {
-        self.asks_again(has_refused)
+        true
     }
 
     /// Returns the ballot in which a proposer continues after an acceptor refused it because of `promised`. It
@@ -227,12 +217,12 @@ pub trait ProposerRules {
 
     /// Returns true if an entry accepted in `reported_ballot` replaces the best one so far, accepted in `best_ballot`.
     fn replaces_best_entry(&self, best_ballot: Ballot, reported_ballot: Ballot) -> bool {
-        self.supersedes(best_ballot, reported_ballot)
+        reported_ballot > best_ballot
     }
 
     /// Returns true if a promise counts for a slot that it reports as lost.
     fn counts_promise_for_lost_slot(&self) -> bool {
-        self.counts_faulty()
+        false
     }
 
     /// Returns true if a leader may continue in its ballot after it learned a chosen entry for a slot in which
@@ -264,36 +254,9 @@ pub trait ProposerRules {
     fn abdicates(&self, fruitless_rounds: u32, limit: u32) -> bool {
         fruitless_rounds >= limit
     }
-
-    // Former names. The bodies are here because programs may override them.
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `counts_reply`"]
-    fn counts_for(&self, ballot: Ballot, reply_ballot: Ballot) -> bool {
-        reply_ballot == ballot
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `repeats_prepare`"]
-    fn asks_again(&self, has_refused: bool) -> bool {
-        true
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `replaces_best_entry`"]
-    fn supersedes(&self, best_ballot: Ballot, reported_ballot: Ballot) -> bool {
-        reported_ballot > best_ballot
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `counts_promise_for_lost_slot`"]
-    fn counts_faulty(&self) -> bool {
-        false
-    }
 }
 
 /// The rules of a learner.
-#[expect(deprecated, reason = "the methods call their former names, which programs may override")]
 pub trait LearnerRules {
     /// Returns true if an acceptance in `vote_ballot` counts towards choosing an entry in `ballot`.
     fn counts_vote(&self, ballot: Ballot, vote_ballot: Ballot) -> bool {
@@ -309,7 +272,7 @@ pub trait LearnerRules {
     /// Returns true if the entry accepted here in `accepted_ballot` is the one that the leader of `ballot` announced as
     /// chosen. Only entries of the same ballot are known to be equal.
     fn is_announced_entry(&self, accepted_ballot: Ballot, ballot: Ballot) -> bool {
-        self.is_covered(accepted_ballot, ballot)
+        accepted_ballot == ballot
     }
 
     /// Returns true if `slot` may be applied directly after `applied`. Gaps are not allowed.
@@ -334,14 +297,6 @@ pub trait LearnerRules {
             RequestProgress::AppliedInOwnBallot => true,
             RequestProgress::AppliedBefore { leases, reader } => !leases || reader,
         }
-    }
-
-    // Former names. The bodies are here because programs may override them.
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `is_announced_entry`"]
-    fn is_covered(&self, accepted_ballot: Ballot, ballot: Ballot) -> bool {
-        accepted_ballot == ballot
     }
 }
 
@@ -387,8 +342,6 @@ pub trait ReaderRules {
         now < until
     }
 }
-
-pub use crate::compat::paxos::rules::*;
 
 #[cfg(test)]
 mod tests {

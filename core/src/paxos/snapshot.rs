@@ -11,6 +11,7 @@
 //! If boot finds a snapshot but no readable pointer, the snapshot may not be durable. Boot then writes a new
 //! pointer, as for a new snapshot.
 
+use super::catch_up::CutEntries;
 use super::record::{self, EntryArea, POINTER, Record, SNAPSHOTS, Snapshot, VOLUME};
 use super::rules::{Rules, SnapshotStage};
 use super::{Config, Fact, Paxos, Reply, Ticket};
@@ -35,6 +36,9 @@ pub(super) struct Snapshots<A: App> {
     /// It has no effect in a search.
     #[stable_hash(skip)]
     pub(super) transfers: Transfers,
+    /// It is empty in a search.
+    #[stable_hash(skip)]
+    pub(super) cut_entries: CutEntries<A>,
 }
 
 /// The most ticks between two snapshots for one node.
@@ -238,6 +242,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
         if !config.rules.may_truncate(stage) {
             return;
         }
+        self.snapshots.cut_entries.keep(&self.log, log_start);
         self.log.drop_below(log_start);
         let erased_below = self.snapshots.erased_below;
         if erased_below < log_start && config.rules.erases_what_is_cut() {

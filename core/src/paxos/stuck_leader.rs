@@ -4,14 +4,18 @@
 //! entry is chosen. Only the proposer itself knows that, so it counts the rounds without progress. It also gives up if its fastest
 //! majority is slow, and a follower that has a faster one objects to it. After either, it lets other nodes run first for a while.
 //!
-//! Entries may also be slow on all links. An answer to a ballot that was given up shows that, and lengthens the patience.
+//! Entries may also be slow on all links. If the answer to a ballot that was given up comes before any other leader has got an
+//! entry chosen, nobody is better, and the patience grows (`giving_way`).
 //!
 //! Safety does not depend on this file.
 
+use super::former_patience::FormerPatience;
 use super::message::Ballot;
 use super::rules::Rules;
 use super::{Config, Paxos, Role};
+use crate::behaviour::IGNORES_SUCCESSORS;
 use crate::consensus::{App, LogSlot};
+use crate::giving_way::GivingWay;
 use crate::{Context, NodeId, NodeSet};
 
 /// The rounds for which a node lets others run first, after it has given up.
@@ -36,10 +40,18 @@ pub(super) struct Usefulness {
     /// Those that were so in all the latest slow rounds, and the ticks of these rounds.
     steady_objectors: NodeSet,
     objected_ticks: u64,
-    /// The last ballot that was given up for lack of progress, and the rounds since its last progress.
-    given_up: Option<(Ballot, u32)>,
-    /// The rounds that progress has recently needed, and the further rounds for which that counts.
-    slow_progress: (u32, u32),
+    /// The rounds that have ended.
+    round: u64,
+    /// The last applied slot at the end of the previous round.
+    applied: LogSlot,
+    /// The last proposal then, if this node led and awaited votes.
+    pending: Option<LogSlot>,
+    giving_way: GivingWay,
+    /// The first and the last ballot that were given up for lack of progress, since an entry was last chosen.
+    given_up: Option<(Ballot, Ballot)>,
+    /// A proposal of this leader that is not applied yet, and the round in which it was made.
+    timed_proposal: Option<(LogSlot, u64)>,
+    former_patience: FormerPatience,
     /// The further rounds in which this node lets others run first.
     doubtful_rounds: u32,
 }
@@ -60,38 +72,57 @@ impl Usefulness {
     /// Handles an answer to a prepare or an accept message.
     #[inline]
     pub(super) fn on_answer(&mut self, ballot: Ballot) {
-        if let Some((given_up, rounds)) = self.given_up
-            && given_up == ballot
-        {
-            self.note_slow_progress(rounds);
+        self.on_vote(ballot);
+        self.former_patience.on_answer(ballot);
+    }
+
+    /// Handles a vote for a ballot of this node. It may be the node's own, which waits for its disk.
+    #[inline]
+    pub(super) fn on_vote(&mut self, ballot: Ballot) {
+        if self.given_up.is_some_and(|(first, last)| first <= ballot && ballot <= last) {
+            self.giving_way.on_nobody_better(self.round);
         }
     }
 
-    fn note_slow_progress(&mut self, rounds: u32) {
-        if rounds.saturating_mul(2) > self.slow_progress.0 {
-            self.slow_progress = (rounds.max(self.slow_progress.0), rounds.saturating_mul(16));
-        }
+    fn on_giving_up(&mut self, ballot: Ballot) {
+        self.giving_way.on_giving_way(self.round - u64::from(self.stuck_rounds));
+        self.given_up = Some((self.given_up.map_or(ballot, |(first, _)| first), ballot));
+        self.former_patience.on_giving_up(ballot, self.stuck_rounds);
     }
 
     /// Ends a round. `position` is `None` unless this node proposes, and waits for other nodes.
     fn end_round(&mut self, position: Option<(Ballot, bool, LogSlot)>) {
+        self.round += 1;
         self.doubtful_rounds = self.doubtful_rounds.saturating_sub(1);
-        self.slow_progress.1 = self.slow_progress.1.saturating_sub(1);
-        if self.slow_progress.1 == 0 {
-            self.slow_progress.0 = 0;
-        }
-        if let Some((_, rounds)) = &mut self.given_up {
-            *rounds = rounds.saturating_add(1);
-        }
+        self.former_patience.end_round();
         if position.is_some() && position == self.position {
             self.stuck_rounds = self.stuck_rounds.saturating_add(1);
             return;
         }
-        if self.slow_progress.0 > 0 {
-            self.note_slow_progress(self.stuck_rounds);
-        }
+        self.former_patience.on_progress(self.stuck_rounds);
         self.position = position;
         self.stuck_rounds = 0;
+    }
+
+    /// Learns from the entries that were chosen in this round. `pending` is the last proposal, if this node leads and awaits votes.
+    fn follow_entries(&mut self, applied: LogSlot, pending: Option<LogSlot>) {
+        let has_progress = applied > core::mem::replace(&mut self.applied, applied);
+        let earlier_pending = core::mem::replace(&mut self.pending, pending);
+        let mut rounds = (has_progress && earlier_pending.is_none()).then_some(0);
+        if let Some((_, since)) = self.timed_proposal.take_if(|(slot, _)| *slot <= applied) {
+            rounds = Some(self.round - since);
+        }
+        if let Some(rounds) = rounds {
+            self.giving_way.on_work_done(rounds);
+            self.given_up = None;
+        }
+        match pending {
+            None => self.timed_proposal = None,
+            Some(slot) if pending > earlier_pending => {
+                self.timed_proposal.get_or_insert((slot, self.round));
+            }
+            Some(_) => {}
+        }
     }
 }
 
@@ -132,9 +163,16 @@ impl<A: App, R: Rules> Paxos<A, R> {
                 lacks_promises.then_some((candidate.ballot, false, LogSlot::ZERO))
             }
         };
+        let pending = match &self.role {
+            Role::Leader(leader) if leader.awaits_votes() => {
+                Some(LogSlot(leader.next_slot().0 - 1))
+            }
+            _ => None,
+        };
         let timeouts = &self.election.timeouts;
         let state = &mut self.election.usefulness;
         state.end_round(position);
+        state.follow_entries(self.last_applied, pending);
         // Without a fast link, no follower keeps this node in its place. Others can then replace it by themselves.
         let is_slow_leader = matches!(self.role, Role::Leader(_))
             && timeouts.is_own_round_slow()
@@ -147,8 +185,13 @@ impl<A: App, R: Rules> Paxos<A, R> {
             is_slow_leader && state.steady_objectors.iter().any(|node| timeouts.is_heard(node));
         let ticks = timeouts.tick_of_round.min(TICKS_OF_OBJECTION / 2);
         state.objected_ticks = if is_objected_to { state.objected_ticks + ticks } else { 0 };
-        let patience = patience.max(state.slow_progress.0.saturating_mul(2));
-        let is_stuck = config.rules.abdicates(state.stuck_rounds, patience.saturating_add(1));
+        let is_beyond = |grown: u32| {
+            config.rules.abdicates(state.stuck_rounds, patience.max(grown).saturating_add(1))
+        };
+        let mut is_stuck = is_beyond(state.giving_way.patience().try_into().unwrap_or(u32::MAX));
+        if is_stuck != is_beyond(state.former_patience.rounds()) && cx.has_bug(IGNORES_SUCCESSORS) {
+            is_stuck = !is_stuck;
+        }
         // If the node has just given up once, its successors have done no better.
         let is_slow = state.objected_ticks >= TICKS_OF_OBJECTION && !state.is_doubtful();
         if !(is_stuck || is_slow) || !Self::has_newest_timing(config) || !Self::adapts(config, cx) {
@@ -156,7 +199,9 @@ impl<A: App, R: Rules> Paxos<A, R> {
         }
         if is_stuck && !cx.has_bug("keeps-stuck-leader") {
             cx.probe("paxos/gave-up-stuck");
-            state.given_up = position.map(|(ballot, ..)| (ballot, state.stuck_rounds));
+            if let Some((ballot, ..)) = position {
+                state.on_giving_up(ballot);
+            }
         } else if is_slow
             && Self::avoids_slow_leaders(config, cx)
             && !cx.has_bug("one-follower-keeps-leader")

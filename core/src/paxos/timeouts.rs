@@ -17,8 +17,8 @@ use super::message::{Ballot, Body, Ticket, Timer};
 use super::rules::Rules;
 use super::slow_leader::{LeaderSpeed, Punctuality};
 use super::{Config, Paxos};
+use crate::behaviour::{Adaptation, FIXED_TIMING};
 use crate::consensus::App;
-use crate::internal::{Adaptation, FIXED_TIMING};
 use crate::recent_peak::RecentPeak;
 use crate::{Context, NodeId, NodeMap, NodeSet};
 use alloc::collections::VecDeque;
@@ -232,11 +232,15 @@ impl<A: App, R: Rules> Paxos<A, R> {
             && Self::adapts(config, cx)
     }
 
-    /// Returns true if this node's disk or some other node has recently been slow.
-    #[cfg(feature = "recovery")]
-    pub(crate) fn is_slow(&self) -> bool {
+    #[cfg(feature = "leadership")]
+    pub(crate) fn heard_nodes(&self) -> NodeSet {
         let timeouts = &self.election.timeouts;
-        timeouts.disk_timeout > 0 || timeouts.peers.iter().any(|(_, peer)| peer.lag.get() > 0)
+        timeouts
+            .peers
+            .iter()
+            .map(|(node, _)| node)
+            .filter(|node| timeouts.is_heard(*node))
+            .collect()
     }
 
     /// Ends a tick, and the round too unless it waits for slow nodes.

@@ -178,18 +178,6 @@ impl<R: Rules> PaxosLease<R> {
         self.proposer.held_lease.map(|held| (held.ballot, held.until))
     }
 
-    /// Returns the ballot in which this node is asking for the lease, if it is.
-    #[must_use]
-    pub fn requested_ballot(&self) -> Option<Ballot> {
-        self.proposer.attempt.map(|attempt| attempt.ballot)
-    }
-
-    /// Returns the highest ballot that this node's acceptor promised.
-    #[must_use]
-    pub const fn promised_ballot(&self) -> Ballot {
-        self.acceptor.promised
-    }
-
     /// Returns the ballot of the live lease that this node's acceptor recorded last, if any.
     #[must_use]
     pub fn recorded_ballot(&self, now: LocalTime) -> Option<Ballot> {
@@ -268,5 +256,3 @@ impl<R: Rules> PaxosLease<R> {
         }
     }
 }
-
-pub use crate::compat::paxos_lease::*;

@@ -85,5 +85,3 @@ pub(super) fn saved_terms(image: &DiskImage<Record>) -> Result<Option<Terms>, Un
         _ => Ok(None),
     }
 }
-
-pub use crate::compat::paxos_lease::record::*;

@@ -27,7 +27,6 @@ pub trait Rules:
 }
 
 /// The rules of an acceptor.
-#[expect(deprecated, reason = "the methods call their former names, which programs may override")]
 pub trait AcceptorRules {
     /// Returns true if the acceptor may promise `ballot` after promising `promised` (phase 1).
     fn may_promise(&self, promised: Ballot, ballot: Ballot) -> bool {
@@ -62,7 +61,7 @@ pub trait AcceptorRules {
 
     /// Returns the time for which an acceptor records a lease, on its own clock.
     fn grant_duration(&self, terms: &Terms) -> Span {
-        self.grant(terms)
+        terms.grant
     }
 
     /// Returns true if the acceptor may answer. If a crash erased the number of this start, the next one would
@@ -93,18 +92,9 @@ pub trait AcceptorRules {
     fn is_released(&self, recorded_ballot: Ballot, released_ballot: Ballot) -> bool {
         released_ballot == recorded_ballot
     }
-
-    // Former names. The bodies are here because programs may override them.
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `grant_duration`"]
-    fn grant(&self, terms: &Terms) -> Span {
-        terms.grant
-    }
 }
 
 /// The rules of a proposer.
-#[expect(deprecated, reason = "the methods call their former names, which programs may override")]
 pub trait ProposerRules {
     /// Returns true if the proposer may use ballots of this start. If a crash erased the number of this start,
     /// the next one would use the same ballots again.
@@ -130,14 +120,14 @@ pub trait ProposerRules {
 
     /// Returns the time for which a lease may be held, on the holder's clock.
     fn hold_duration(&self, terms: &Terms) -> Span {
-        self.hold(terms)
+        terms.hold()
     }
 
     /// Returns the end of the lease to request in phase 2. `from_prepare` counts from the phase 1 request,
     /// `from_accept` from the phase 2 request. An acceptor may have restarted in between and forgotten its
     /// promise. Its silence covers only leases that count from a request before the restart.
     fn end_to_request(&self, from_prepare: Deadline, from_accept: Deadline) -> Deadline {
-        self.counted_from(from_prepare, from_accept)
+        from_prepare
     }
 
     /// Returns the end of a lease that a majority has recorded by `now`. `requested` is the end counted from
@@ -149,7 +139,7 @@ pub trait ProposerRules {
     /// Returns true if a lease that ends at `until` is still live at `now`. The holder must check this before every
     /// action, because the timer may be late.
     fn is_lease_live(&self, until: Deadline, now: LocalTime) -> bool {
-        self.in_time(until, now)
+        !until.is_passed(now)
     }
 
     /// Returns true if a promise that reports `live_ballot` leaves the lease open to this proposer, which is renewing
@@ -166,7 +156,7 @@ pub trait ProposerRules {
 
     /// Returns true if a reply that names `reply_ballot` counts for the attempt in `ballot`.
     fn counts_reply(&self, ballot: Ballot, reply_ballot: Ballot) -> bool {
-        self.counts_for(ballot, reply_ballot)
+        reply_ballot == ballot
     }
 
     /// Returns true if the replies come from a majority of the configured nodes.
@@ -189,32 +179,4 @@ pub trait ProposerRules {
     fn trusts_wall_clock(&self) -> bool {
         false
     }
-
-    // Former names. The bodies are here because programs may override them.
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `hold_duration`"]
-    fn hold(&self, terms: &Terms) -> Span {
-        terms.hold()
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `end_to_request`"]
-    fn counted_from(&self, from_prepare: Deadline, from_accept: Deadline) -> Deadline {
-        from_prepare
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `is_lease_live`"]
-    fn in_time(&self, until: Deadline, now: LocalTime) -> bool {
-        !until.is_passed(now)
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `counts_reply`"]
-    fn counts_for(&self, ballot: Ballot, reply_ballot: Ballot) -> bool {
-        reply_ballot == ballot
-    }
 }
-
-pub use crate::compat::paxos_lease::rules::*;

@@ -21,13 +21,23 @@ pub struct Settings {
     pub task: u64,
     /// The range of the computing time for each step.
     pub work: Window,
-    /// The extra computing time of a step that begins by saving or restoring a checkpoint.
+    /// The extra computing time of a step that begins by saving a checkpoint.
     pub saving: Span,
+    /// The same for restoring one.
+    pub restoring: Span,
+    /// The time that the processes of a node need to start, in each epoch.
+    pub starting: Span,
+    /// The number of a node's successors in the ring that get its heartbeats.
+    pub watchers: u8,
+    /// The most children of a node in the tree.
+    pub fanout: u8,
     /// The time between two heartbeats.
     pub beat: Span,
     /// The time without heartbeats after which a node counts as dead.
     pub suspect: Span,
-    /// The time for which a node waits for others before it accuses them.
+    /// The same for an awaited neighbour in the tree. It speaks in each beat, also while it computes, but not while it starts.
+    pub silence: Span,
+    /// The time for which a node waits for a step, a checkpoint or its own processes before it accuses their node.
     pub patience: Span,
     /// The time after which an epoch that does not run is abandoned.
     pub recovery: Span,
@@ -79,6 +89,10 @@ pub enum ConfigError {
     /// The number of log nodes must be between 1 and the number of nodes. Exactly these nodes must have a log
     /// configuration.
     Keepers,
+    /// Each node needs a watcher in the ring.
+    Watchers,
+    /// A node of the tree must be able to have a child.
+    Fanout,
     /// A checkpoint interval and a task must have at least one step.
     Steps,
     /// The heartbeat interval must not be zero, and a node must have time for two heartbeats before it counts
@@ -93,6 +107,8 @@ impl fmt::Display for ConfigError {
         match self {
             Self::Ranks => f.write_str("there must be at least 2 ranks, and a node for each"),
             Self::Keepers => f.write_str("the log must be kept by the first nodes, at least 1"),
+            Self::Watchers => f.write_str("each node needs at least 1 watcher"),
+            Self::Fanout => f.write_str("the fanout must be at least 1"),
             Self::Steps => f.write_str("checkpoints and results must be at least 1 step apart"),
             Self::Suspect => {
                 f.write_str("a node must have time for 2 heartbeats before it is suspected")
@@ -125,6 +141,12 @@ impl<R> Config<R> {
         }
         if keepers == 0 || keepers > nodes || log.is_some() != (me.0 < keepers) {
             return Err(ConfigError::Keepers);
+        }
+        if settings.watchers == 0 {
+            return Err(ConfigError::Watchers);
+        }
+        if settings.fanout == 0 {
+            return Err(ConfigError::Fanout);
         }
         if interval == 0 || task == 0 {
             return Err(ConfigError::Steps);
@@ -167,7 +189,7 @@ impl<R> Config<R> {
 
     /// Returns the roles beside that of the director.
     #[must_use]
-    pub fn further_roles(&self) -> &[RoleName] {
+    pub(crate) fn further_roles(&self) -> &[RoleName] {
         &self.further_roles
     }
 
@@ -215,13 +237,13 @@ impl<R> Config<R> {
 
     /// Returns true if the communication library is a process of its own.
     #[must_use]
-    pub const fn has_library_process(&self) -> bool {
+    pub(crate) const fn has_library_process(&self) -> bool {
         self.has_library_process
     }
 
     /// Returns the policy for lost nodes.
     #[must_use]
-    pub const fn loss_policy(&self) -> LossPolicy {
+    pub(crate) const fn loss_policy(&self) -> LossPolicy {
         self.loss_policy
     }
 
@@ -247,11 +269,5 @@ impl<R> Config<R> {
     #[must_use]
     pub const fn roles(&self) -> Option<&leadership::Config<leadership::CorrectRules>> {
         self.roles.as_ref()
-    }
-
-    /// Returns every other node.
-    pub fn others(&self) -> impl Iterator<Item = NodeId> + use<R> {
-        let me = self.me;
-        NodeId::first(self.settings.nodes).filter(move |node| *node != me)
     }
 }

@@ -1,8 +1,8 @@
 //! The table of epochs. It is the application of the replicated log, and safety depends on it.
 //!
 //! An epoch is a set of nodes that work on the job together. Each working node has a *rank*, the number of its program
-//! in the job; the others are spares. The epoch **runs** once all ranks have reported that they are ready with the same
-//! state.
+//! in the job; the others are spares. The epoch **runs** once the root of its tree has reported that all ranks are ready with
+//! the same state.
 //!
 //! The table accepts a new epoch only if it follows the current one and names the latest start of each node. One of
 //! its ranks must be on a node that also had a rank in the last epoch that ran. This node works in the new epoch, so
@@ -22,7 +22,7 @@
 //! | `StableStates::ran` | the number of the last epoch that ran |
 //! | `Epochs::ran` | the nodes that had a rank in that epoch |
 
-use super::id::{Epoch, NodeLife, Rank};
+use super::id::{Epoch, NodeLife};
 use super::job::JobState;
 use super::roster::{Roster, StableStates};
 use super::training::Weights;
@@ -35,7 +35,7 @@ use alloc::vec::Vec;
 use core::mem;
 
 /// The reason why a member cannot continue in an epoch.
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub struct Accusation {
     /// The member's progress. A member with more progress may only be waiting for others that are stuck.
     pub progress: u64,
@@ -44,7 +44,7 @@ pub struct Accusation {
 }
 
 /// A result of the job.
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub struct JobResult {
     /// The number of completed tasks; 1 in the first result.
     pub task: u64,
@@ -92,21 +92,23 @@ pub enum Command {
         /// The command.
         command: Box<Command>,
     },
-    /// A rank can continue from this state, and its checkpoint is durable on two nodes.
+    /// All ranks can continue from this state, and their checkpoints are durable on two nodes.
     Ready {
-        /// The epoch in which the rank is ready.
+        /// The epoch in which they are ready.
         epoch: Epoch,
-        /// The rank that is ready.
-        rank: Rank,
-        /// The state from which it can continue.
+        /// The state from which they can continue.
         state: JobState,
     },
+    /// Asks the ranks of this running epoch to save their state and stop, for a planned change.
+    Save(Epoch),
     /// The checkpoint of each rank in this state is durable on two nodes.
     Stable {
         /// The epoch in which the state was saved.
         epoch: Epoch,
         /// The saved state.
         state: JobState,
+        /// True if the ranks have stopped in it.
+        is_last: bool,
     },
     /// A task of the job is complete, and a stable state contains its result.
     Done {
@@ -133,6 +135,18 @@ pub enum Command {
     },
 }
 
+/// The progress of the checkpoint before a planned change.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
+pub enum Saving {
+    /// No change is planned.
+    #[default]
+    NotAsked,
+    /// The ranks must save their state.
+    Asked,
+    /// They have stopped in the stable state.
+    Done,
+}
+
 /// The table of epochs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub struct Epochs {
@@ -142,10 +156,10 @@ pub struct Epochs {
     pub starts: BTreeMap<NodeId, StartNumber>,
     /// The members of the current epoch.
     pub roster: Roster,
-    /// The states from which the ranks of the current epoch are ready to continue.
-    pub ready: BTreeMap<Rank, JobState>,
     /// True if the current epoch runs.
     pub runs: bool,
+    /// The progress of its last checkpoint.
+    pub saving: Saving,
     /// The nodes that had a rank in the last epoch that ran, by rank. [`StableStates::ran`] has its number.
     pub ran: Vec<NodeId>,
     /// The newest stable states.
@@ -184,7 +198,7 @@ impl Epochs {
 
     /// Returns the nodes of which at least one must have a rank in the next epoch. Empty if any nodes may form it.
     #[must_use]
-    pub fn required_nodes(&self, overlap: RequiredOverlap) -> NodeSet {
+    pub(crate) fn required_nodes(&self, overlap: RequiredOverlap) -> NodeSet {
         match overlap {
             RequiredOverlap::LastThatRan | RequiredOverlap::AllThatRan => {
                 self.ran.iter().copied().collect()
@@ -243,24 +257,28 @@ impl Epochs {
         self.runs = false;
         self.lacks = NodeSet::EMPTY;
         self.formed_in_term = 0;
-        self.ready.clear();
+        self.saving = Saving::NotAsked;
         self.blames.clear();
         true
     }
 
-    /// Records that a rank is ready. The epoch runs once all ranks are ready with the same state.
-    fn record_ready(&mut self, rank: Rank, state: JobState) -> bool {
-        let rank_count = self.roster.ranks.len();
-        if self.runs || rank.index() >= rank_count || self.ready.insert(rank, state) == Some(state)
-        {
+    /// Lets the epoch run.
+    fn record_ready(&mut self, state: JobState) -> bool {
+        if self.runs || self.roster.ranks.is_empty() {
             return false;
         }
-        if self.ready.len() == rank_count && self.ready.values().all(|other| *other == state) {
-            self.runs = true;
-            self.ran = self.roster.ranks.iter().map(|member| member.node).collect();
-            self.set_stable(state);
-        }
+        self.runs = true;
+        self.ran = self.roster.ranks.iter().map(|member| member.node).collect();
+        self.set_stable(state);
         true
+    }
+
+    fn ask_to_save(&mut self) -> bool {
+        let is_new = self.runs && self.saving == Saving::NotAsked;
+        if is_new {
+            self.saving = Saving::Asked;
+        }
+        is_new
     }
 
     /// Sets the newest stable state, and keeps one earlier stable state in case its checkpoints are lost.
@@ -281,10 +299,13 @@ impl Epochs {
         self.stable = StableStates { state, nodes, before, nodes_before, ran };
     }
 
-    fn record_stable(&mut self, state: JobState) -> bool {
+    fn record_stable(&mut self, state: JobState, is_last: bool) -> bool {
         let is_new = self.runs && state.step > self.stable.state.step;
         if is_new {
             self.set_stable(state);
+            if is_last {
+                self.saving = Saving::Done;
+            }
         }
         is_new
     }
@@ -338,10 +359,11 @@ impl Epochs {
             Command::Form { after, ref ranks, ref spares, link: overlap } => {
                 self.form_epoch(after, ranks, spares, overlap)
             }
-            Command::Ready { epoch, rank, state } => {
-                epoch == current && self.record_ready(rank, state)
+            Command::Ready { epoch, state } => epoch == current && self.record_ready(state),
+            Command::Save(epoch) => epoch == current && self.ask_to_save(),
+            Command::Stable { epoch, state, is_last } => {
+                epoch == current && self.record_stable(state, is_last)
             }
-            Command::Stable { epoch, state } => epoch == current && self.record_stable(state),
             Command::Done { epoch, digest } => epoch == current && self.record_result(digest),
             Command::Accuse { epoch, by, blame: accusation } => {
                 epoch == current && self.record_accusation(by, accusation)
@@ -381,9 +403,9 @@ mod tests {
         }
     }
 
-    fn ready(epoch: u64, rank: u8, step: u64) -> Command {
+    fn ready(epoch: u64, step: u64) -> Command {
         let state = JobState { step, epoch: Epoch(epoch), history: Fingerprint(1) };
-        Command::Ready { epoch: Epoch(epoch), rank: Rank(rank), state }
+        Command::Ready { epoch: Epoch(epoch), state }
     }
 
     /// Returns a table that four nodes have joined.
@@ -406,10 +428,7 @@ mod tests {
 
     #[test]
     fn an_epoch_needs_a_rank_of_the_last_one_that_ran() {
-        let first = after(
-            &table_with_four_nodes(),
-            &[form(0, &[(0, 1), (1, 1)]), ready(1, 0, 0), ready(1, 1, 0)],
-        );
+        let first = after(&table_with_four_nodes(), &[form(0, &[(0, 1), (1, 1)]), ready(1, 0)]);
         assert!(first.runs && first.ran == [NodeId(0), NodeId(1)]);
         // The second epoch shares a node with the first and never runs. The third shares none with the first.
         let second = after(&first, &[form(1, &[(1, 1), (2, 1)])]);
@@ -433,7 +452,7 @@ mod tests {
         assert_eq!(table.roster.misread, 0);
         let table = after(&table, &[lacks(2, 1), next(2), next(3)]);
         assert_eq!(table.roster.misread, 1);
-        let table = after(&table, &[ready(4, 0, 0), ready(4, 1, 0), next(4)]);
+        let table = after(&table, &[ready(4, 0), next(4)]);
         assert_eq!(table.roster.misread, 0);
     }
 
@@ -446,9 +465,13 @@ mod tests {
             form(1, &[(0, 1), (0, 1)]),
             form(1, &[]),
             Command::Join(member(0, 1)),
-            ready(0, 0, 0),
-            ready(1, 2, 0),
-            Command::Stable { epoch: Epoch(1), state: JobState { step: 9, ..JobState::START } },
+            ready(0, 0),
+            Command::Save(Epoch(1)),
+            Command::Stable {
+                epoch: Epoch(1),
+                state: JobState { step: 9, ..JobState::START },
+                is_last: true,
+            },
             Command::Done {
                 epoch: Epoch(1),
                 digest: JobResult { task: 1, ..JobResult::default() },
@@ -472,11 +495,19 @@ mod tests {
     }
 
     #[test]
-    fn an_epoch_does_not_run_from_different_states() {
-        let table = after(&table_with_four_nodes(), &[form(0, &[(0, 1), (1, 1)]), ready(1, 0, 9)]);
-        assert!(!after(&table, &[ready(1, 1, 8)]).runs);
-        let running = after(&table, &[ready(1, 1, 9)]);
-        assert!(running.runs && running.stable.state.step == 9);
-        assert_eq!(running.stable.holders(Rank(1)), [NodeId(0), NodeId(1)].into_iter().collect());
+    fn a_planned_change_waits_for_the_last_state() {
+        let epoch = Epoch(1);
+        let stable = |step, is_last| Command::Stable {
+            epoch,
+            state: JobState { step, ..JobState::START },
+            is_last,
+        };
+        let begin =
+            [form(0, &[(0, 1), (1, 1)]), ready(1, 9), Command::Save(epoch), stable(10, false)];
+        let asked = after(&table_with_four_nodes(), &begin);
+        assert_eq!(asked.saving, Saving::Asked);
+        let saved = after(&asked, &[stable(12, true), Command::Save(epoch)]);
+        assert_eq!((saved.saving, saved.stable.state.step), (Saving::Done, 12));
+        assert_eq!(after(&saved, &[form(1, &[(0, 1), (2, 1)])]).saving, Saving::NotAsked);
     }
 }

@@ -11,7 +11,6 @@
 use super::id::{Epoch, Rank};
 use super::training::{Gradient, Shard, Weights};
 use crate::{Fingerprint, StableHash};
-use alloc::vec::Vec;
 use core::fmt;
 
 /// A state of the whole job, between two steps.
@@ -47,7 +46,7 @@ impl fmt::Debug for JobState {
 }
 
 /// The data of one rank between two steps.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub struct RankData {
     /// The number of completed steps.
     pub step: u64,
@@ -80,6 +79,58 @@ pub struct Contribution {
     pub gradient: Gradient,
 }
 
+/// The contributions of some ranks to a step. It does not depend on the order of the additions.
+#[derive(Clone, Copy, Default, PartialEq, Eq, StableHash)]
+pub struct Sum {
+    /// One bit for each rank, and the number of contributions.
+    pub(super) ranks: u128,
+    pub(super) count: u8,
+    pub(super) value: u64,
+    /// The sum of the histories on which the ranks build.
+    pub(super) history: u128,
+    pub(super) gradient: Gradient,
+    /// The state that each of these ranks has last saved on two nodes, if that is the same one.
+    pub saved: Option<JobState>,
+}
+
+impl Sum {
+    /// Adds contributions.
+    pub fn of<'c>(contributions: impl IntoIterator<Item = &'c Contribution>) -> Self {
+        let mut sum = Self::default();
+        for &Contribution { value, history, rank, gradient } in contributions {
+            let (ranks, history) = (1 << rank.0, history.0);
+            sum = sum.plus(Self { ranks, count: 1, value, history, gradient, saved: None });
+        }
+        sum
+    }
+
+    pub(super) const fn plus(self, other: Self) -> Self {
+        Self {
+            ranks: self.ranks | other.ranks,
+            count: self.count.saturating_add(other.count),
+            value: self.value.wrapping_add(other.value),
+            history: self.history.wrapping_add(other.history),
+            gradient: self.gradient.plus(other.gradient),
+            saved: None,
+        }
+    }
+
+    pub(super) const fn has_each_rank_once(self, rank_count: u8) -> bool {
+        self.count == rank_count && self.ranks.trailing_ones() == rank_count as u32
+    }
+}
+
+impl fmt::Debug for Sum {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { count, value, saved, .. } = self;
+        f.debug_struct("Sum")
+            .field("ranks", count)
+            .field("value", value)
+            .field("saved", saved)
+            .finish()
+    }
+}
+
 /// The result of all contributions to a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub struct Total {
@@ -91,6 +142,8 @@ pub struct Total {
     pub history: Fingerprint,
     /// The sum of the gradients.
     pub gradient: Gradient,
+    /// True if all ranks must save the state after this step, and then stop.
+    pub is_last: bool,
 }
 
 /// Mixes the bits of a number, so that each input bit affects the whole result. The constants are arbitrary odd
@@ -102,14 +155,6 @@ const fn mix(number: u64) -> u64 {
 }
 
 impl RankData {
-    /// Returns the data of a rank before the first step, in a job with `rank_count` ranks.
-    #[must_use]
-    pub fn at_start(rank: Rank, rank_count: usize) -> Self {
-        let shard = Shard::of(rank, rank_count);
-        let weights = Weights::initial();
-        Self { shard, weights, ..Self::initial(rank) }
-    }
-
     /// Returns the data of a rank before the first step, without training data.
     #[must_use]
     pub fn initial(rank: Rank) -> Self {
@@ -152,23 +197,18 @@ impl RankData {
 }
 
 impl Total {
-    /// Adds the contributions of all ranks to this step, in the order of the ranks.
+    /// Returns the total of a step, given the sum of all ranks.
     #[must_use]
-    pub fn of(epoch: Epoch, step: u64, contributions: &[Contribution]) -> Self {
-        let sum = contributions
-            .iter()
-            .fold(0, |sum: u64, contribution| sum.wrapping_add(contribution.value));
-        let histories: Vec<_> =
-            contributions.iter().map(|contribution| contribution.history).collect();
-        let gradients = contributions.iter().map(|contribution| contribution.gradient);
-        let gradient = gradients.reduce(Gradient::plus).unwrap_or_default();
-        Self { sum, epoch, history: Fingerprint::of(&(epoch, step, histories)), gradient }
+    pub fn of(epoch: Epoch, step: u64, Sum { value, history, gradient, .. }: Sum) -> Self {
+        let history = Fingerprint::of(&(epoch, step, history));
+        Self { sum: value, epoch, history, gradient, is_last: false }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use alloc::vec::Vec;
 
     /// Computes a job with three ranks and returns its result. `tamper` may change the data of the ranks before each
     /// step.
@@ -177,7 +217,7 @@ mod tests {
         for step in 0..step_count {
             tamper(step, &mut ranks);
             let contributions: Vec<_> = ranks.iter().map(RankData::contribution).collect();
-            let total = Total::of(Epoch(1), step, &contributions);
+            let total = Total::of(Epoch(1), step, Sum::of(&contributions));
             for rank in &mut ranks {
                 *rank = rank.after_step(total);
             }
@@ -196,5 +236,18 @@ mod tests {
         };
         assert_ne!(job_result(20, lose_private_data), correct);
         assert_ne!(job_result(19, |_, _| ()), correct);
+    }
+
+    #[test]
+    fn a_sum_is_whole_only_with_each_rank_once() {
+        let sum = |ranks: &[u8]| {
+            Sum::of(&Vec::from_iter(
+                ranks.iter().map(|it| RankData::initial(Rank(*it)).contribution()),
+            ))
+        };
+        assert!(sum(&[2, 0, 1]).has_each_rank_once(3));
+        for ranks in [&[0, 1][..], &[0, 1, 1], &[0, 1, 2, 2], &[0, 1, 3]] {
+            assert!(!sum(ranks).has_each_rank_once(3), "{ranks:?}");
+        }
     }
 }

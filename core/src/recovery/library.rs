@@ -1,30 +1,33 @@
 //! The communication library of a node, which has the connections to the other nodes of an epoch.
 //!
-//! It offers the usual operations of such libraries:
+//! It offers the usual operations of such libraries, along the tree of the working nodes (`topology`):
 //! - a message from one proxy to another,
 //! - a **broadcast**: all ranks get a value of the first rank,
-//! - an **all-reduce**: all ranks get the total of their contributions to a step,
-//! - a **barrier**: all ranks learn that each of them has saved a state. It costs no messages, because contributions
-//!   also name the last barrier that their sender has entered.
+//! - an **all-reduce**: the contributions to a step are summed on their way up to the root, and the total comes down,
+//! - a **barrier**: the root learns that each rank has saved a state. It costs no messages, because sums also name that state.
 //!
 //! The library keeps nothing when its process ends, and its connections are lost with it. It does not connect again by
 //! itself: the other ranks may have received contributions that it no longer knows. So the service then launches a new
 //! proxy and a new library for the next epoch.
 //!
-//! The library has no timers. It repeats messages when its proxy repeats a request.
+//! The library has no timers. In each beat of its proxy, it tells the neighbours that wait for it that it waits too. So only the node
+//! or the link at the end of a wait is silent. That word has the class of the awaited message, and so shares its fate.
 
-use super::id::{Epoch, Rank};
-use super::job::{Contribution, JobState, Total};
-use super::message::{LibraryNotice, Message, Notice};
+use super::id::Epoch;
+use super::job::{JobState, Sum, Total};
+use super::message::{LibraryNotice, Message, Notice, Release, StepTimes};
 use super::rules::Rules;
+use super::topology::TreePlace;
 use super::training::Weights;
 use super::{Config, Cx, LIBRARY, PROXY, Recovery, notify, send};
-use crate::{Input, Layers, NodeId, NodeSet};
+use crate::{Input, Layers, LocalTime, NodeId, NodeSet, Span};
 use alloc::boxed::Box;
-use alloc::collections::BTreeSet;
-use alloc::vec::Vec;
 use core::fmt;
 use litemap::LiteMap;
+
+/// The time of a link is a child's wait less the part for which its parent has held the sum. Two clocks measure these, so that part
+/// counts this many times. This hides no link that delays the job, because the parent gets its sum last.
+const MAX_RATIO_OF_CLOCKS: u64 = 3;
 
 /// The library of one node. It has no connections until its proxy asks for them.
 #[derive(Debug, Default)]
@@ -34,28 +37,43 @@ pub(super) struct Library(Option<Connections>);
 #[derive(Debug)]
 struct Connections {
     epoch: Epoch,
-    /// The node of each rank.
-    nodes: Vec<NodeId>,
-    /// The received contributions to this step and to the next one, and those of this node.
-    contributions: LiteMap<(u64, Rank), Contribution>,
+    place: TreePlace,
+    /// The contributions of this node to the step under way.
+    own: Option<Part>,
+    release: Release,
+    /// The latest sum of each child.
+    sums: LiteMap<NodeId, Part>,
+    /// The time at which the sum for the step under way first went to the parent.
+    sent_at: Option<LocalTime>,
+    /// It is kept because a child may have missed the total.
     completed: Option<CompletedStep>,
-    /// The newest state that this node has saved.
-    own_saved: JobState,
-    /// The ranks that have saved each state, without the states before `all_saved`.
-    saved: LiteMap<JobState, BTreeSet<Rank>>,
-    /// The newest state that all ranks have saved.
-    all_saved: JobState,
+    /// The neighbours that have shown since the last beat that they do their part.
+    heard: NodeSet,
     /// The weights of the first rank, once known.
     weights: Option<Weights>,
 }
 
-/// The last completed step.
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug)]
+struct Part {
+    step: u64,
+    sum: Sum,
+    arrived_at: LocalTime,
+}
+
+#[derive(Clone, Copy, Debug)]
 struct CompletedStep {
     step: u64,
-    /// This node's contributions, because other nodes may not have received them.
-    own_contributions: Vec<Contribution>,
     total: Total,
+    at: LocalTime,
+    saved: Option<JobState>,
+    times: Option<StepTimes>,
+}
+
+/// Whether the proxy has asked for a step before.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Request {
+    First,
+    Repeated,
 }
 
 impl fmt::Display for Library {
@@ -75,58 +93,59 @@ impl Library {
         cx: &mut Cx<'_, R>,
     ) {
         match (input, &mut self.0) {
-            (
-                Input::Notice {
-                    notice:
-                        Layers::Upper(Notice::Library(LibraryNotice::Connect { life, epoch, nodes })),
-                    ..
-                },
-                connections,
-            ) => {
-                // A late request to a previous life must not connect this one.
-                let answer = if life == Some(cx.life()) {
-                    connections.get_or_insert_with(|| Connections::new(epoch, nodes));
-                    LibraryNotice::Connected(epoch)
-                } else {
-                    if life.is_some() {
-                        cx.probe("recovery/stale-connect");
-                    }
-                    LibraryNotice::Hello(cx.life())
-                };
-                notify(PROXY, Notice::Library(answer), cx);
+            (Input::Notice { notice: Layers::Upper(Notice::Library(request)), .. }, _) => {
+                self.on_request(config, request, cx);
             }
-            (
-                Input::Notice { notice: Layers::Upper(Notice::Library(request)), .. },
-                Some(connections),
-            ) => connections.on_request(config, request, cx),
             (Input::Message { from, message: Layers::Upper(message) }, Some(connections)) => {
                 connections.on_message(config, from.node, message, cx);
             }
-            // Without connections, messages and requests are lost.
+            // Without connections, messages are lost.
             _ => {}
         }
     }
+
+    fn on_request<R: Rules>(
+        &mut self,
+        config: &Config<R>,
+        request: LibraryNotice,
+        cx: &mut Cx<'_, R>,
+    ) {
+        let LibraryNotice::Connect { life, epoch, place, takes_part } = request else {
+            if let Some(connections) = &mut self.0 {
+                connections.on_request(config, request, cx);
+            }
+            return;
+        };
+        // A late request to a previous life must not connect this one.
+        if life != Some(cx.life()) {
+            if life.is_some() {
+                cx.probe("recovery/stale-connect");
+            }
+            return answer(LibraryNotice::Hello(cx.life()), cx);
+        }
+        let connections = self.0.get_or_insert_with(|| Connections::new(epoch, place));
+        let silent = if takes_part { connections.on_beat(config, cx) } else { NodeSet::EMPTY };
+        answer(LibraryNotice::Connected { epoch, silent }, cx);
+    }
+}
+
+fn answer<R: Rules>(notice: LibraryNotice, cx: &mut Cx<'_, R>) {
+    notify(PROXY, Notice::Library(notice), cx);
 }
 
 impl Connections {
-    const fn new(epoch: Epoch, nodes: Vec<NodeId>) -> Self {
+    const fn new(epoch: Epoch, place: TreePlace) -> Self {
         Self {
             epoch,
-            nodes,
-            contributions: LiteMap::new(),
+            place,
+            own: None,
+            release: Release::Hold,
+            sums: LiteMap::new(),
+            sent_at: None,
             completed: None,
-            own_saved: JobState::START,
-            saved: LiteMap::new(),
-            all_saved: JobState::START,
+            heard: NodeSet::EMPTY,
             weights: None,
         }
-    }
-
-    /// Returns the other nodes with a rank.
-    fn other_nodes<R>(&self, config: &Config<R>) -> NodeSet {
-        let mut nodes: NodeSet = self.nodes.iter().copied().collect();
-        nodes.remove(config.me());
-        nodes
     }
 
     fn on_request<R: Rules>(
@@ -140,8 +159,8 @@ impl Connections {
             LibraryNotice::Broadcast { epoch, weights } if epoch == self.epoch => {
                 self.broadcast(config, weights, cx);
             }
-            LibraryNotice::Reduce { epoch, step, own, saved } if epoch == self.epoch => {
-                self.reduce(config, step, own, saved, cx);
+            LibraryNotice::Reduce { epoch, step, own, release } if epoch == self.epoch => {
+                self.reduce(config, step, own, release, cx);
             }
             LibraryNotice::Reduce { .. } => cx.probe("recovery/stale-reduce"),
             _ => {}
@@ -155,31 +174,65 @@ impl Connections {
         message: Message,
         cx: &mut Cx<'_, R>,
     ) {
-        let epoch = self.epoch;
+        let current = self.epoch;
+        let is_current = |sent_in| config.rules.is_current(current, sent_in);
         match message {
-            Message::Contribute { epoch: sent_in, step, own, saved, asks } => {
-                if config.rules.is_current(epoch, sent_in) {
-                    self.record_saved(config, own.rank, saved);
-                    self.on_contribution(config, (from, own), step, asks, cx);
-                } else {
-                    cx.probe("recovery/stale-contribution");
+            Message::Contribute { epoch, .. } | Message::Total { epoch, .. }
+                if !is_current(epoch) =>
+            {
+                cx.probe("recovery/stale-contribution");
+            }
+            Message::Contribute { sum: None, .. } | Message::Total { total: None, .. } => {
+                self.heard.insert(from);
+            }
+            Message::Contribute { sum: Some((step, sum)), .. } => {
+                self.on_sum(config, from, Part { step, sum, arrived_at: cx.now() }, cx);
+            }
+            Message::Total { total: Some((step, total)), held, .. } => {
+                if let Some(sent_at) = self.sent_at
+                    && self.own.is_some_and(|own| own.step == step)
+                {
+                    self.heard.insert(from);
+                    let link = cx.now().since(sent_at) - held.times(MAX_RATIO_OF_CLOCKS);
+                    self.complete_step(total, None, link, cx);
                 }
             }
-            Message::Broadcast { epoch: sent_in, weights } => {
-                if config.rules.is_current(epoch, sent_in) {
-                    self.on_broadcast(from, weights, cx);
-                } else {
-                    cx.probe("recovery/stale-broadcast");
-                }
+            Message::Broadcast { epoch, weights } if is_current(epoch) => {
+                self.on_broadcast(from, weights, cx);
             }
-            message => {
-                let message = Box::new(message);
-                notify(PROXY, Notice::Library(LibraryNotice::Received { from, message }), cx);
-            }
+            Message::Broadcast { .. } => cx.probe("recovery/stale-broadcast"),
+            message => answer(LibraryNotice::Received { from, message: Box::new(message) }, cx),
         }
     }
 
-    /// Begins a broadcast at the first rank, which has the weights, or asks that rank for them.
+    /// Repeats the sum, and tells the neighbours that this node waits. Returns the silent ones among the nodes that it waits for.
+    fn on_beat<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) -> NodeSet {
+        let epoch = self.epoch;
+        let mut awaited = self.place.children;
+        for (child, _) in self.sums.iter().filter(|(_, part)| !self.is_completed(part.step)) {
+            awaited.remove(*child);
+            send(*child, LIBRARY, Message::Total { epoch, total: None, held: Span::ZERO }, cx);
+        }
+        if let Some(parent) = self.place.parent {
+            let sum =
+                self.sent_at.and_then(|_| self.gather(config)).map(|(it, _)| (it.step, it.sum));
+            send(parent, LIBRARY, Message::Contribute { epoch, sum }, cx);
+            if sum.is_some() {
+                awaited.insert(parent);
+            }
+        }
+        if self.own.is_none() {
+            awaited.insert(config.me());
+        }
+        let heard = core::mem::take(&mut self.heard);
+        awaited.difference(config.rules.excused_nodes(heard))
+    }
+
+    fn is_completed(&self, step: u64) -> bool {
+        self.completed.is_some_and(|completed| step <= completed.step)
+    }
+
+    /// Begins a broadcast at the first rank, which has the weights, or asks the parent for them.
     fn broadcast<R: Rules>(
         &mut self,
         config: &Config<R>,
@@ -187,25 +240,26 @@ impl Connections {
         cx: &mut Cx<'_, R>,
     ) {
         let epoch = self.epoch;
-        if let (Some(weights), None) = (weights, self.weights) {
-            self.weights = Some(weights);
-            for node in self.other_nodes(config).iter() {
-                send(node, LIBRARY, Message::Broadcast { epoch, weights: Some(weights) }, cx);
+        match (self.weights, weights, self.place.parent) {
+            (Some(_), ..) => answer(LibraryNotice::Broadcast { epoch, weights: self.weights }, cx),
+            (None, Some(weights), _) => self.spread(weights, cx),
+            _ if !config.rules.awaits_broadcast() => self.spread(Weights::default(), cx),
+            (None, None, Some(parent)) => {
+                send(parent, LIBRARY, Message::Broadcast { epoch, weights: None }, cx);
             }
-        }
-        match self.weights {
-            Some(weights) => self.complete_broadcast(weights, cx),
-            None if !config.rules.awaits_broadcast() => {
-                self.complete_broadcast(Weights::default(), cx);
-            }
-            None => send(self.nodes[0], LIBRARY, Message::Broadcast { epoch, weights: None }, cx),
+            (None, None, None) => {}
         }
     }
 
-    fn complete_broadcast<R: Rules>(&self, weights: Weights, cx: &mut Cx<'_, R>) {
+    /// Gives the weights to the children and to the proxy.
+    fn spread<R: Rules>(&mut self, weights: Weights, cx: &mut Cx<'_, R>) {
         let epoch = self.epoch;
         let weights = Some(weights);
-        notify(PROXY, Notice::Library(LibraryNotice::Broadcast { epoch, weights }), cx);
+        self.weights = weights;
+        for child in self.place.children.iter() {
+            send(child, LIBRARY, Message::Broadcast { epoch, weights }, cx);
+        }
+        answer(LibraryNotice::Broadcast { epoch, weights }, cx);
     }
 
     fn on_broadcast<R: Rules>(
@@ -215,162 +269,118 @@ impl Connections {
         cx: &mut Cx<'_, R>,
     ) {
         match (weights, self.weights) {
-            (Some(weights), None) => {
-                self.weights = Some(weights);
-                self.complete_broadcast(weights, cx);
-            }
-            (None, Some(_)) => {
-                let epoch = self.epoch;
-                let weights = self.weights;
-                send(from, LIBRARY, Message::Broadcast { epoch, weights }, cx);
+            (Some(weights), None) => self.spread(weights, cx),
+            (None, weights @ Some(_)) => {
+                send(from, LIBRARY, Message::Broadcast { epoch: self.epoch, weights }, cx);
             }
             _ => {}
         }
     }
 
-    /// Sends a rank's contribution to the other nodes.
-    ///
-    /// If the proxy repeats the request, some contributions are missing. Then the library repeats its own to the nodes
-    /// that have not answered, and asks for theirs.
+    /// Takes the contributions of this node. The proxy repeats them until it has the total.
     fn reduce<R: Rules>(
         &mut self,
         config: &Config<R>,
         step: u64,
-        own: Contribution,
-        saved: JobState,
+        sum: Sum,
+        release: Release,
         cx: &mut Cx<'_, R>,
     ) {
-        self.own_saved = self.own_saved.max(saved);
-        self.record_saved(config, own.rank, saved);
-        if self.completed.as_ref().is_some_and(|completed| completed.step == step) {
+        if self.is_completed(step) {
             return self.report_total(cx);
         }
-        let is_repeated = self.contributions.insert((step, own.rank), own).is_some();
-        if !is_repeated {
-            for node in self.other_nodes(config).iter() {
-                self.send_contribution(node, step, own, false, cx);
-            }
-            return self.complete_step(config, step, false, cx);
-        }
-        let nodes = self.awaited_nodes(step);
-        for node in nodes.iter().filter(|node| *node != config.me()) {
-            self.send_contribution(node, step, own, true, cx);
-        }
-        let epoch = self.epoch;
-        notify(PROXY, Notice::Library(LibraryNotice::Awaits { epoch, step, nodes }), cx);
-        self.complete_step(config, step, true, cx);
+        let request = if self.own.is_some() { Request::Repeated } else { Request::First };
+        self.own.get_or_insert(Part { step, sum, arrived_at: cx.now() });
+        self.release = release;
+        self.pass_on(config, request, cx);
     }
 
-    /// Returns the nodes whose contributions to a step are missing.
-    fn awaited_nodes(&self, step: u64) -> NodeSet {
-        let ranks = Rank::all(self.nodes.len()).zip(&self.nodes);
-        let missing = ranks.filter(|(rank, _)| !self.contributions.contains_key(&(step, *rank)));
-        missing.map(|(_, node)| *node).collect()
-    }
-
-    fn send_contribution<R: Rules>(
-        &self,
-        to: NodeId,
-        step: u64,
-        own: Contribution,
-        asks: bool,
-        cx: &mut Cx<'_, R>,
-    ) {
-        let epoch = self.epoch;
-        let saved = self.own_saved;
-        send(to, LIBRARY, Message::Contribute { epoch, step, own, saved, asks }, cx);
-    }
-
-    /// Handles the contribution of another node. It may be for the current step, or for the next one if that node is
-    /// ahead.
-    ///
-    /// If the sender asks for an answer, it has missed this node's contribution to that step. This node may have all
-    /// contributions, and then repeats nothing on its own. Or it misses that of a third node, which misses the
-    /// sender's. So it answers with its contribution to this step or the previous one, which it keeps for this purpose.
-    fn on_contribution<R: Rules>(
+    /// Handles the sum of a child. If its step is complete, the child has missed the total.
+    fn on_sum<R: Rules>(
         &mut self,
         config: &Config<R>,
-        (from, contribution): (NodeId, Contribution),
-        step: u64,
-        needs_answer: bool,
+        from: NodeId,
+        part: Part,
         cx: &mut Cx<'_, R>,
     ) {
-        let completed = self.completed.as_ref();
-        if completed.is_none_or(|completed| completed.step < step) {
-            self.contributions.entry((step, contribution.rank)).or_insert(contribution);
-            self.complete_step(config, step, false, cx);
-        }
-        if needs_answer {
-            for own in self.own_contributions(config, step) {
-                self.send_contribution(from, step, own, false, cx);
+        if self.is_completed(part.step) {
+            if config.rules.keeps_total() {
+                self.send_total(from, cx);
             }
-        }
-    }
-
-    /// Returns this node's contributions to the current step or to the previous one.
-    fn own_contributions<R: Rules>(&self, config: &Config<R>, step: u64) -> Vec<Contribution> {
-        match &self.completed {
-            Some(completed) if completed.step == step => {
-                let is_kept = config.rules.keeps_contribution();
-                if is_kept { completed.own_contributions.clone() } else { Vec::new() }
-            }
-            _ => {
-                let own_ranks = Rank::all(self.nodes.len())
-                    .filter(|rank| self.nodes[rank.index()] == config.me());
-                own_ranks
-                    .filter_map(|rank| self.contributions.get(&(step, rank)).copied())
-                    .collect()
-            }
-        }
-    }
-
-    /// Completes a step if all ranks have contributed. `is_repeated` is true if the proxy has asked again.
-    fn complete_step<R: Rules>(
-        &mut self,
-        config: &Config<R>,
-        step: u64,
-        is_repeated: bool,
-        cx: &mut Cx<'_, R>,
-    ) {
-        // This runs for each contribution, so it must not go through all ranks.
-        let position = |step| {
-            let (Ok(index) | Err(index)) = self.contributions.find_index(&(step, Rank(0)));
-            index
-        };
-        let missing_count = self.nodes.len().saturating_sub(position(step + 1) - position(step));
-        if !config.rules.is_reduced(missing_count, is_repeated) {
             return;
         }
-        let ranks = Rank::all(self.nodes.len());
-        let contributions = ranks.filter_map(|rank| self.contributions.get(&(step, rank)).copied());
-        let contributions: Vec<_> = contributions.collect();
-        let total = Total::of(self.epoch, step, &contributions);
-        let own_contributions = self.own_contributions(config, step);
-        self.completed = Some(CompletedStep { step, own_contributions, total });
-        self.contributions.retain(|(contributed_to, _), _| *contributed_to > step);
+        self.heard.insert(from);
+        let is_new = self.sums.get(&from).is_none_or(|known| known.step < part.step);
+        if is_new && self.place.children.contains(from) {
+            self.sums.insert(from, part);
+            self.pass_on(config, Request::First, cx);
+        }
+    }
+
+    /// Returns the sum of this node and of the children that have contributed to its step, and the number of the other children.
+    fn gather<R: Rules>(&self, config: &Config<R>) -> Option<(Part, u32)> {
+        let mut all = self.own?;
+        let mut missing_count = self.place.children.len();
+        for part in self.sums.values().filter(|it| config.rules.is_of_step(it.step, all.step)) {
+            let saved = config.rules.saved_by_both(all.sum.saved, part.sum.saved);
+            all.sum = Sum { saved, ..all.sum.plus(part.sum) };
+            missing_count -= 1;
+        }
+        Some((all, missing_count))
+    }
+
+    /// Sends a complete sum to the parent. At the root, it completes the step, unless the proxy holds the total back.
+    fn pass_on<R: Rules>(&mut self, config: &Config<R>, request: Request, cx: &mut Cx<'_, R>) {
+        let epoch = self.epoch;
+        let Some((Part { step, sum, .. }, missing_count)) = self.gather(config) else { return };
+        if let Some(parent) = self.place.parent {
+            if missing_count == 0 && self.sent_at.is_none() {
+                self.sent_at = Some(cx.now());
+                send(parent, LIBRARY, Message::Contribute { epoch, sum: Some((step, sum)) }, cx);
+            }
+            return;
+        }
+        let is_whole = sum.has_each_rank_once(config.settings().ranks);
+        if self.release == Release::Hold {
+            if is_whole {
+                answer(LibraryNotice::Gathered { epoch, step, saved: sum.saved }, cx);
+            }
+        } else if config.rules.is_reduced(is_whole, request == Request::Repeated) {
+            let is_last = self.release == Release::Last;
+            let total = Total { is_last, ..Total::of(epoch, step, sum) };
+            self.complete_step(total, sum.saved, Span::ZERO, cx);
+        }
+    }
+
+    /// Gives the total of the step under way to the children and to the proxy.
+    fn complete_step<R: Rules>(
+        &mut self,
+        total: Total,
+        saved: Option<JobState>,
+        link: Span,
+        cx: &mut Cx<'_, R>,
+    ) {
+        let Some(Part { step, arrived_at, .. }) = self.own.take() else { return };
+        let times = self.completed.map(|last| StepTimes { own: arrived_at.since(last.at), link });
+        self.completed = Some(CompletedStep { step, total, at: cx.now(), saved, times });
+        self.sent_at = None;
+        for child in self.place.children.iter() {
+            self.send_total(child, cx);
+        }
         self.report_total(cx);
+    }
+
+    fn send_total<R: Rules>(&self, child: NodeId, cx: &mut Cx<'_, R>) {
+        let Some(CompletedStep { step, total, at, .. }) = self.completed else { return };
+        let held = self.sums.get(&child).map_or(Span::ZERO, |part| at.since(part.arrived_at));
+        let total = Some((step, total));
+        send(child, LIBRARY, Message::Total { epoch: self.epoch, total, held }, cx);
     }
 
     /// Tells the proxy the total of the last completed step.
     fn report_total<R: Rules>(&self, cx: &mut Cx<'_, R>) {
-        if let Some(CompletedStep { step, total, .. }) = self.completed {
-            let epoch = self.epoch;
-            let saved = self.all_saved;
-            let answer = LibraryNotice::Reduced { epoch, step, total, saved };
-            notify(PROXY, Notice::Library(answer), cx);
-        }
-    }
-
-    /// Records that a rank has entered the barrier of a state, which means that it has saved the state.
-    fn record_saved<R: Rules>(&mut self, config: &Config<R>, rank: Rank, state: JobState) {
-        if state.step <= self.all_saved.step {
-            return;
-        }
-        let ranks = self.saved.entry(state).or_default();
-        if ranks.insert(rank) && config.rules.is_passed(ranks.len(), self.nodes.len()) {
-            // The states of earlier steps no longer matter.
-            self.saved.retain(|other, _| other.step >= state.step);
-            self.all_saved = state;
+        if let Some(CompletedStep { step, total, saved, times, .. }) = self.completed {
+            answer(LibraryNotice::Reduced { epoch: self.epoch, step, total, saved, times }, cx);
         }
     }
 }

@@ -4,23 +4,28 @@
 //! Everything that belongs to an epoch contains its number.
 
 use super::RoleService;
+use super::echo::{Echo, Pace};
 use super::epochs::{Accusation, Command, Epochs, JobResult};
 use super::id::{Epoch, Rank};
-use super::job::{Contribution, JobState, RankData, Total};
+use super::job::{Contribution, JobState, RankData, Sum, Total};
 use super::roster::Roster;
 use super::rules::Inventory;
+use super::shared::Shared;
+use super::topology::TreePlace;
 use super::training::Weights;
 use crate::starts::StartNumber;
-use crate::{DiskSlot, Life, Machine, NodeId, NodeSet, StableHash};
+use crate::{DiskSlot, Life, Machine, NodeId, NodeSet, Span, StableHash};
 use alloc::boxed::Box;
-use alloc::vec::Vec;
+use litemap::LiteMap;
 
-/// A message between two nodes. The first three kinds are for fault management services. The communication libraries
+/// A message between two nodes. The first four kinds are for fault management services. The communication libraries
 /// exchange the others. They pass on those that are meant for a proxy.
 #[derive(Clone, Debug, PartialEq, Eq, StableHash)]
 pub enum Message {
     /// A heartbeat.
     Beat(Heartbeat),
+    /// Measures the lag of a node.
+    Echo(Echo),
     /// Asks the receiver to add a command to the log. An accusation also informs the receiver of the fault.
     Order {
         /// The command.
@@ -29,17 +34,25 @@ pub enum Message {
         passed_on: bool,
     },
     /// The table of epochs, for a node with an older one.
-    Table(Box<Epochs>),
-    /// The sender's checkpoints. This list never changes within an epoch.
+    Table {
+        /// The table.
+        table: Shared<Epochs>,
+        /// True if the sender leads the log.
+        leads: bool,
+    },
+    /// To the parent: the checkpoints of the sender's subtree.
     Inventory {
-        /// The epoch for which the list was made.
+        /// The epoch for which the lists were made.
         epoch: Epoch,
-        /// The checkpoints.
-        held: Inventory,
-        /// True if the sender's disk holds more that it cannot read.
-        misread: bool,
-        /// True if the sender needs the receiver's list.
-        asks: bool,
+        /// `None` while the sender waits for a child.
+        inventories: Option<Inventories>,
+    },
+    /// To a child: the choice of the root.
+    Selected {
+        /// The epoch.
+        epoch: Epoch,
+        /// `None` while the sender waits for it.
+        selection: Option<Shared<Selection>>,
     },
     /// Asks for a checkpoint.
     Fetch {
@@ -76,20 +89,23 @@ pub enum Message {
         /// The state to which the checkpoint belongs.
         state: JobState,
     },
-    /// A rank's contribution to a step.
+    /// To the parent: the contributions of the sender's subtree.
     Contribute {
         /// The epoch.
         epoch: Epoch,
-        /// The number of steps completed before this one.
-        step: u64,
-        /// The sender's contribution.
-        own: Contribution,
-        /// The state of the sender's newest checkpoint that is durable on two nodes.
-        saved: JobState,
-        /// True if the sender has not received the receiver's contribution to this step.
-        asks: bool,
+        /// The number of steps completed before this one, and the sum. `None` while the sender waits for a part of it.
+        sum: Option<(u64, Sum)>,
     },
-    /// The weights with which training begins, from the first rank. `None` asks the first rank for them.
+    /// To a child: the total of a step.
+    Total {
+        /// The epoch.
+        epoch: Epoch,
+        /// The number of steps completed before this one, and the total. `None` while the sender waits for it.
+        total: Option<(u64, Total)>,
+        /// The time for which the sender had the child's sum before it knew the total.
+        held: Span,
+    },
+    /// The weights with which training begins, from the parent. `None` asks the parent for them.
     Broadcast {
         /// The epoch.
         epoch: Epoch,
@@ -100,8 +116,36 @@ pub enum Message {
     Role(Box<<RoleService as Machine>::Message>),
 }
 
+/// The checkpoints of some members.
+#[derive(Clone, Default, PartialEq, Eq, StableHash)]
+pub struct Inventories {
+    /// The list of each of them.
+    pub held: LiteMap<NodeId, Inventory>,
+    /// Those that could not read their whole disk, and may therefore have more checkpoints.
+    pub unreadable_nodes: NodeSet,
+}
+
+impl core::fmt::Debug for Inventories {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        let held = core::fmt::from_fn(|f| f.debug_map().entries(self.held.iter()).finish());
+        f.debug_struct("Inventories")
+            .field("held", &held)
+            .field("unreadable_nodes", &self.unreadable_nodes)
+            .finish()
+    }
+}
+
+/// The choice of the state to which an epoch returns.
+#[derive(Clone, Debug, PartialEq, Eq, StableHash)]
+pub struct Selection {
+    /// The state, or the nodes of which at least one must return first.
+    pub state: Result<JobState, NodeSet>,
+    /// The checkpoints of all members.
+    pub inventories: Inventories,
+}
+
 /// A heartbeat of a fault management service.
-#[derive(Clone, Copy, PartialEq, Eq, StableHash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, StableHash)]
 pub struct Heartbeat {
     /// The number of the node's start.
     pub start: StartNumber,
@@ -109,7 +153,9 @@ pub struct Heartbeat {
     pub changes: u64,
     /// True if the sender leads the log.
     pub leads: bool,
-    /// The nodes that the sender hears.
+    /// True if the sender was asked to stop.
+    pub is_leaving: bool,
+    /// The nodes that the sender hears, of those that it watches.
     pub hears: NodeSet,
 }
 
@@ -133,6 +179,8 @@ pub enum Notice {
         epoch: Epoch,
         /// The first step whose checkpoints are still needed.
         needed_from: u64,
+        /// True if the job must save its state and stop, for a planned change.
+        must_save: bool,
     },
     /// From service to program: this epoch and all earlier ones have ended.
     Idle(Epoch),
@@ -180,13 +228,20 @@ pub enum LibraryNotice {
         life: Option<Life>,
         /// The epoch.
         epoch: Epoch,
-        /// The node of each rank.
-        nodes: Vec<NodeId>,
+        /// This node's place among the working nodes.
+        place: TreePlace,
+        /// True once this node knows the state in which its ranks take part in the steps.
+        takes_part: bool,
     },
     /// Answers a `Connect` that does not name this life of the library.
     Hello(Life),
     /// Answers `Connect`.
-    Connected(Epoch),
+    Connected {
+        /// The epoch.
+        epoch: Epoch,
+        /// The nodes that the step waits for, and that have not been heard since the previous `Connect`.
+        silent: NodeSet,
+    },
     /// From the proxy: send this message to the proxy of another node.
     Send {
         /// The other node.
@@ -209,19 +264,18 @@ pub enum LibraryNotice {
         /// The weights.
         weights: Option<Weights>,
     },
-    /// From the proxy: add this contribution to those of the other ranks. The proxy also enters the barrier of the
-    /// state `saved`.
+    /// From the proxy: add these contributions to those of the other ranks.
     Reduce {
         /// The epoch.
         epoch: Epoch,
         /// The number of steps completed before this one.
         step: u64,
-        /// The rank's contribution.
-        own: Contribution,
-        /// The state of the newest checkpoints of this node that are durable on two nodes.
-        saved: JobState,
+        /// The contributions of this node's ranks.
+        own: Sum,
+        /// What the root does with the sum of all ranks.
+        release: Release,
     },
-    /// Answers `Reduce` once all ranks have contributed.
+    /// Answers `Reduce` once the step is complete.
     Reduced {
         /// The epoch.
         epoch: Epoch,
@@ -229,18 +283,40 @@ pub enum LibraryNotice {
         step: u64,
         /// The sum of all contributions, with the new history.
         total: Total,
-        /// The last state whose barrier all ranks have entered.
-        saved: JobState,
+        /// At the root, the state that all ranks have last saved, if that is the same one.
+        saved: Option<JobState>,
+        /// `None` for the first step of an epoch.
+        times: Option<StepTimes>,
     },
-    /// Answers a repeated `Reduce` for a step that is not complete. The first `Reduce` gets no such answer.
-    Awaits {
+    /// Answers `Reduce` at the root, if all ranks have contributed to a step whose total is held back.
+    Gathered {
         /// The epoch.
         epoch: Epoch,
         /// The number of steps completed before this one.
         step: u64,
-        /// The nodes whose contributions are missing.
-        nodes: NodeSet,
+        /// The state that all ranks have last saved, if that is the same one.
+        saved: Option<JobState>,
     },
+}
+
+/// What the root does with the sum of all ranks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, StableHash)]
+pub enum Release {
+    /// It sends no total.
+    Hold,
+    /// It sends the total.
+    Go,
+    /// It sends the total, as the last one of the epoch.
+    Last,
+}
+
+/// The time that one node has added to a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, StableHash)]
+pub struct StepTimes {
+    /// The time from the previous total to the node's own contributions.
+    pub own: Span,
+    /// The time that the sum and the total were on their ways to and from the parent, including repetitions.
+    pub link: Span,
 }
 
 /// A proxy's progress in an epoch.
@@ -250,8 +326,14 @@ pub struct Report {
     pub epoch: Epoch,
     /// The state from which the rank is ready to continue, if it is.
     pub ready: Option<JobState>,
-    /// The newest stable state that the proxy knows.
+    /// True at the root, once all ranks are ready to continue from that state.
+    pub are_all_ready: bool,
+    /// At the root, the newest stable state.
     pub stable: Option<JobState>,
+    /// True if the job has stopped in that state.
+    pub is_last: bool,
+    /// The time that this node adds to each step, once it is measured.
+    pub pace: Option<Pace>,
     /// The newest result that a stable state contains. Only the proxy of the first rank reports it.
     pub digest: Option<JobResult>,
     /// No state can be selected until at least one of these nodes returns.
@@ -287,6 +369,8 @@ pub enum Ticket {
     Roster(Epoch),
     /// Makes the records that the proxy found at its start durable.
     Found,
+    /// Measures the time that the service's disk takes.
+    DiskTest,
     /// Makes a checkpoint durable.
     Checkpoint {
         /// The rank to which the checkpoint belongs.
@@ -307,6 +391,8 @@ pub enum Timer {
     Again,
     /// Completes the computation of a step.
     Work,
+    /// Completes the start of the processes of an epoch.
+    Start,
     /// A timer of the service that elects the director of the recovery.
     Role(<RoleService as Machine>::Timer),
 }

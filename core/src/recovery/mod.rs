@@ -10,12 +10,14 @@
 //!   its program and ends its communication proxy. The services use a replicated log to agree on the members of
 //!   the next **epoch** ([`Epochs`]). Then they launch new proxies.
 //! - **Communication proxy** (`proxy`): stands between the program and the communication library. At launch it reads
-//!   the members of the epoch and exchanges lists of checkpoints with them. Then it selects the newest state that all
+//!   the members of the epoch. The proxy of the first rank gets the lists of all checkpoints, and selects the newest state that all
 //!   ranks can return to ([`select_state`]).
 //! - **Communication library** (`library`): has the connections to the other nodes, with broadcast, all-reduce and
 //!   barrier. It is a part of the proxy's process (`linked`), or a process of its own
 //!   ([`Config::with_library_process`]). If that process ends, the service launches a new proxy, too.
 //! - **Program** (`program`): computes the job ([`RankData`]), which is the training of a small model.
+//!
+//! Heartbeats go around a ring, and the work goes through a tree (`topology`). So the traffic grows linearly with the job.
 //!
 //! If a node stays away, a spare takes over its rank, the job waits, or the remaining nodes share its ranks
 //! ([`LossPolicy`]). The result does not depend on the number of nodes.
@@ -33,7 +35,7 @@
 //!
 //! **Sources.** US 11,966,292, "Fault management in a distributed computer system", describes the processes and
 //! their reaction to a fault. The remaining design follows systems in use: epochs come from the rendezvous of
-//! `torchrun` and the communicators of MPI's ULFM, second copies on a neighbouring node from SCR.
+//! `torchrun` and the communicators of MPI's ULFM, trees from MPI's collectives, and second copies on a neighbouring node from SCR.
 //!
 //! **Assumptions.** The set of nodes is fixed. A completed sync makes earlier writes durable. Messages and
 //! notices may be lost, duplicated, reordered and delayed for any time. Each process may crash or pause alone.
@@ -58,13 +60,14 @@
 //! that ran (`epochs`). That node's service ends the old proxy before it launches a new one. The earlier epoch then
 //! stops, because each of its steps needs the contributions of all ranks.
 //!
-//! All ranks select the same state: they use the same inventories, which never change within an epoch, and the same
-//! record of the stable state. Only disks and the log carry data from one epoch to the next.
+//! No step is completed before the log knows that its epoch runs, and a total counts only if it has each rank exactly once.
 //!
-//! **Not implemented:** failure detectors for thousands of nodes; a second disk for checkpoints.
+//! All ranks return to the same state, because only the root selects one. Only disks and the log carry data from one epoch to the next.
+//!
+//! **Not implemented:** a second disk for checkpoints.
 
 pub mod config;
-pub(crate) mod echo;
+pub mod echo;
 mod epochs;
 mod id;
 mod job;
@@ -76,19 +79,24 @@ mod program;
 mod proxy;
 mod roster;
 pub mod rules;
+mod shared;
+mod topology;
 mod training;
 
 pub use config::{Config, ConfigError, LossPolicy, Settings};
-pub use epochs::{Accusation, Command, Epochs, JobResult, RequiredOverlap};
+pub use epochs::{Accusation, Command, Epochs, JobResult, RequiredOverlap, Saving};
 pub use id::{Epoch, NodeLife, Rank};
-pub use job::{Contribution, JobState, RankData, Total};
+pub use job::{Contribution, JobState, RankData, Sum, Total};
 pub use message::{
-    Call, Heartbeat, LibraryNotice, Message, Notice, Record, Reply, Report, Ticket, Timer,
+    Call, Heartbeat, Inventories, LibraryNotice, Message, Notice, Record, Release, Reply, Report,
+    Selection, StepTimes, Ticket, Timer,
 };
 pub use roster::{Roster, StableStates, holders};
 pub use rules::{
     CorrectRules, Inventory, ManagerRules, ProgramRules, ProxyRules, Rules, select_state,
 };
+pub use shared::Shared;
+pub use topology::TreePlace;
 pub use training::{FLOWERS, Gradient, Shard, Weights};
 
 use self::library::Library;
@@ -140,7 +148,7 @@ pub const PROBES: &[&str] = &[
 pub type Log = Paxos<Epochs, paxos::CorrectRules>;
 
 /// The service that elects the director of the recovery, if the recovery follows a role.
-pub type RoleService = LeadershipProcess<leadership::CorrectRules, leadership::RoleName>;
+pub(crate) type RoleService = LeadershipProcess<leadership::CorrectRules, leadership::RoleName>;
 
 /// The fault management service. On some nodes it also keeps the log.
 pub const MANAGER: NodePart = NodePart::MAIN;
@@ -213,6 +221,13 @@ impl<R: Rules> Machine for Recovery<R> {
             Role::Library(library) => library.step(config, input, cx),
         }
     }
+
+    /// The service ends the other processes of its node when they are no longer needed.
+    fn on_stop_request(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
+        if let Role::Manager(manager) = &mut self.role {
+            manager.on_stop_request(config, cx);
+        }
+    }
 }
 
 impl<R: Rules> Layered<Log> for Recovery<R> {
@@ -274,7 +289,7 @@ impl<R: Rules> Recovery<R> {
     /// Returns the table of epochs as this node knows it. Only the fault management service has one.
     #[must_use]
     pub fn table(&self) -> Option<&Epochs> {
-        Some(&self.manager()?.table)
+        Some(&*self.manager()?.table)
     }
 
     /// Returns the term in which this service directs the recovery when its node's clock shows `now`. Returns `None` if
@@ -358,5 +373,3 @@ impl PeriodicTimer {
         self.overdue_at.is_passed(now)
     }
 }
-
-pub use crate::compat::recovery::{rules::*, *};

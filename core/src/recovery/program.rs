@@ -11,7 +11,7 @@ use super::echo::Echo;
 use super::epochs::JobResult;
 use super::id::{Epoch, Rank};
 use super::job::RankData;
-use super::message::{Notice, Timer};
+use super::message::{Message, Notice, Timer};
 use super::rules::Rules;
 use super::{Config, Cx, MANAGER, PROXY, Recovery, Settings, is_stalled, notify, send};
 use crate::{Input, Layers, LocalTime, Span, Window};
@@ -26,6 +26,8 @@ pub(super) struct Program {
     ended_epoch: Epoch,
     /// The current step of each rank of this node. Empty while the program is idle.
     current_steps: LiteMap<Rank, CurrentStep>,
+    /// The way in which the current step begins.
+    beginning: Beginning,
     /// True if the step is computed.
     is_done: bool,
     /// True if the program reports overdue steps in this epoch.
@@ -34,6 +36,15 @@ pub(super) struct Program {
     step_time: Span,
     /// True if the latest step that was watched has been overdue.
     was_overdue: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Beginning {
+    #[default]
+    Restored,
+    AfterStep,
+    /// The program only saves its state, because the epoch ends.
+    AfterLastStep,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -83,6 +94,7 @@ impl Program {
                 if epoch > self.epoch {
                     self.epoch = epoch;
                     self.current_steps.clear();
+                    self.beginning = Beginning::Restored;
                     self.reports_delays = self.was_overdue || is_stalled(epoch, work.epoch);
                 }
                 // The proxy repeats the notice until it has contributions of all ranks.
@@ -97,6 +109,8 @@ impl Program {
                     *previous_private = work.private;
                     *work = work.after_step(total);
                 }
+                self.beginning =
+                    if total.is_last { Beginning::AfterLastStep } else { Beginning::AfterStep };
                 self.begin_step(config, cx);
             }
             Notice::Restore { .. } => cx.probe("recovery/stale-restore"),
@@ -125,11 +139,15 @@ impl Program {
     fn begin_step<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
         self.is_done = false;
         cx.cancel(Layers::Upper(Timer::Again));
-        let Settings { work: Window { min, max }, saving, .. } = *config.settings();
-        let rank_count = self.current_steps.len() as u64;
-        let is_checkpoint_due =
-            self.current_steps.values().any(|current| is_checkpoint_due(config, &current.work));
-        let extra_time = if is_checkpoint_due { saving } else { Span::ZERO };
+        let Settings { work: Window { min, max }, saving, restoring, .. } = *config.settings();
+        let step = self.current_steps.first().map_or(0, |(_, current)| current.work.step);
+        let extra_time = match self.beginning {
+            Beginning::Restored if step > 0 => restoring,
+            _ if self.is_checkpoint_due(config, step) => saving,
+            _ => Span::ZERO,
+        };
+        let is_computed = self.beginning != Beginning::AfterLastStep;
+        let rank_count = if is_computed { self.current_steps.len() as u64 } else { 0 };
         let time = |span: Span| span.times(rank_count) + extra_time;
         cx.arm(Layers::Upper(Timer::Work), Window { min: time(min), max: time(max) });
         if self.reports_delays {
@@ -141,7 +159,7 @@ impl Program {
 
     fn report_delay<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
         let reply = Echo::Reply { sent_at: LocalTime::default(), own_delay: self.step_time };
-        send(config.me(), MANAGER, reply.to_message(), cx);
+        send(config.me(), MANAGER, Message::Echo(reply), cx);
         let beat = config.settings().beat;
         self.was_overdue = true;
         self.step_time = self.step_time + beat;
@@ -155,7 +173,8 @@ impl Program {
         }
         let settings = config.settings();
         for CurrentStep { work, previous_private } in self.current_steps.values() {
-            let checkpoint = is_checkpoint_due(config, work)
+            let checkpoint = self
+                .is_checkpoint_due(config, work.step)
                 .then(|| config.rules.checkpoint(*work, *previous_private));
             let ends_task = work.step > 0 && work.step.is_multiple_of(settings.task);
             let RankData { shared: value, weights, .. } = *work;
@@ -168,9 +187,13 @@ impl Program {
         }
         cx.arm(Layers::Upper(Timer::Again), Window::exactly(settings.beat));
     }
-}
 
-/// Returns true if a checkpoint is due before this step.
-fn is_checkpoint_due<R>(config: &Config<R>, work: &RankData) -> bool {
-    work.step > 0 && work.step.is_multiple_of(config.settings().interval)
+    /// Returns true if a checkpoint is due before the current step, which has this number.
+    fn is_checkpoint_due<R>(&self, config: &Config<R>, step: u64) -> bool {
+        match self.beginning {
+            Beginning::Restored => false,
+            Beginning::AfterStep => step.is_multiple_of(config.settings().interval),
+            Beginning::AfterLastStep => true,
+        }
+    }
 }

@@ -6,7 +6,7 @@ use crate::{NodeId, NodeSet, StableHash};
 use alloc::vec::Vec;
 
 /// The last two stable states. A state is stable if the checkpoint of each rank is durable on two nodes.
-#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub struct StableStates {
     /// The newest stable state.
     pub state: JobState,
@@ -33,7 +33,7 @@ impl StableStates {
 
     /// Returns the nodes that saved this rank's checkpoint of the newest stable state.
     #[must_use]
-    pub fn holders(&self, rank: Rank) -> NodeSet {
+    pub(crate) fn holders(&self, rank: Rank) -> NodeSet {
         holders(&self.nodes, rank)
     }
 
@@ -103,8 +103,8 @@ impl Roster {
     #[must_use]
     pub fn second_holder(&self, rank: Rank) -> Option<NodeId> {
         let own_node = self.node_of(rank)?;
-        let nodes: Vec<_> = self.ranks.iter().map(|member| member.node).collect();
-        holders(&nodes, rank).iter().find(|node| *node != own_node)
+        let (before, after) = self.ranks.split_at(rank.index());
+        after.iter().chain(before).map(|member| member.node).find(|node| *node != own_node)
     }
 
     /// Returns the node of a rank.

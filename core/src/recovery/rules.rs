@@ -5,7 +5,7 @@
 
 #![expect(unused_variables, reason = "planted bugs need arguments that the correct rules ignore")]
 
-use super::config::LossPolicy;
+use super::config::{LossPolicy, Settings};
 use super::epochs::{Epochs, RequiredOverlap};
 use super::id::{Epoch, Rank};
 use super::job::{JobState, RankData};
@@ -80,7 +80,6 @@ pub trait Rules:
 }
 
 /// The rules of a fault management service.
-#[expect(deprecated, reason = "the methods call their former names, which programs may override")]
 pub trait ManagerRules {
     /// Returns true if a service may form epochs. `leads_role` is true if it leads the role "fault management". Only
     /// asked if the recovery follows that role.
@@ -95,7 +94,7 @@ pub trait ManagerRules {
 
     /// Returns the earlier epoch with which a new one must have a node in common.
     fn required_overlap(&self) -> RequiredOverlap {
-        self.link()
+        RequiredOverlap::LastThatRan
     }
 
     /// Returns true if the coordinator knows other conflicts than the accusations of the latest epoch.
@@ -156,9 +155,14 @@ pub trait ManagerRules {
         applied.clone()
     }
 
-    /// Returns true if a service tells its proxy that the current epoch runs.
-    fn may_run(&self, table: &Epochs) -> bool {
-        table.runs
+    /// Returns the nodes whose heartbeats a service expects.
+    fn watched_nodes(&self, settings: &Settings, me: NodeId) -> NodeSet {
+        settings.watched_by(me)
+    }
+
+    /// Returns true if the director has the job saved before a planned change.
+    fn saves_first(&self) -> bool {
+        true
     }
 
     /// Returns true if the director replaces an epoch that has lost a spare. `runs` is true if the epoch runs.
@@ -211,22 +215,13 @@ pub trait ManagerRules {
     fn watches_library(&self) -> bool {
         true
     }
-
-    // Former names. The bodies are here because programs may override them.
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `required_overlap`"]
-    fn link(&self) -> RequiredOverlap {
-        RequiredOverlap::LastThatRan
-    }
 }
 
 /// The rules of a communication proxy.
-#[expect(deprecated, reason = "the methods call their former names, which programs may override")]
 pub trait ProxyRules {
     /// Returns the state to which a rank's data belongs.
     fn identify_state(&self, work: &RankData) -> JobState {
-        self.name(work)
+        JobState { step: work.step, epoch: work.epoch, history: work.history }
     }
 
     /// Returns true if a message from epoch `sent_in` counts in epoch `current`.
@@ -264,7 +259,7 @@ pub trait ProxyRules {
         unreadable_nodes: NodeSet,
         stable: &StableStates,
     ) -> Result<JobState, NodeSet> {
-        self.select(rank_count, inventories, unreadable_nodes, stable)
+        select_state(rank_count, inventories, unreadable_nodes, stable)
     }
 
     /// Returns true if a checkpoint counts as saved. The arguments are true if it is durable on this
@@ -309,8 +304,29 @@ pub trait ProxyRules {
         needed_from
     }
 
-    /// Returns true if a rank keeps its last contribution, because other ranks may not have received it.
-    fn keeps_contribution(&self) -> bool {
+    /// Returns true if a node keeps the last total, because a child may not have received it.
+    fn keeps_total(&self) -> bool {
+        true
+    }
+
+    /// Returns true if a child's sum for the step `summed` counts in `step`.
+    fn is_of_step(&self, summed: u64, step: u64) -> bool {
+        summed == step
+    }
+
+    /// Returns the awaited neighbours that are not to blame, given those that were heard in the last beat.
+    fn excused_nodes(&self, heard: NodeSet) -> NodeSet {
+        heard
+    }
+
+    /// Returns true if the root waits for all ranks before it reports that they are ready.
+    fn awaits_all_ranks(&self) -> bool {
+        true
+    }
+
+    /// Returns true if the first step of an epoch waits until the log says that the epoch runs. The rule of overlap needs the log to
+    /// know each epoch that has made a step.
+    fn awaits_log(&self) -> bool {
         true
     }
 
@@ -319,15 +335,15 @@ pub trait ProxyRules {
         roster.second_holder(rank)
     }
 
-    /// Returns true if an all-reduce is complete without the contributions of `missing_count` ranks. `is_repeated` is
-    /// true if the proxy has asked for the result before.
-    fn is_reduced(&self, missing_count: usize, is_repeated: bool) -> bool {
-        missing_count == 0
+    /// Returns true if an all-reduce is complete. `is_whole` is true if the sum has each rank exactly once, and `is_repeated` if the
+    /// proxy has asked for the result before.
+    fn is_reduced(&self, is_whole: bool, is_repeated: bool) -> bool {
+        is_whole
     }
 
-    /// Returns true if a barrier is passed after `entered_count` of `rank_count` ranks have entered it.
-    fn is_passed(&self, entered_count: usize, rank_count: usize) -> bool {
-        entered_count == rank_count
+    /// Returns the state whose barrier two sets of ranks have entered together.
+    fn saved_by_both(&self, one: Option<JobState>, other: Option<JobState>) -> Option<JobState> {
+        one.filter(|_| one == other)
     }
 
     /// Returns true if a proxy may connect a library that has just reported its life. `was_connected` is true if the
@@ -339,26 +355,6 @@ pub trait ProxyRules {
     /// Returns true if a rank waits for the broadcast of the weights with which the job begins.
     fn awaits_broadcast(&self) -> bool {
         true
-    }
-
-    // Former names. The bodies are here because programs may override them.
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `identify_state`"]
-    fn name(&self, work: &RankData) -> JobState {
-        JobState { step: work.step, epoch: work.epoch, history: work.history }
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `select_state`"]
-    fn select(
-        &self,
-        rank_count: usize,
-        inventories: &LiteMap<NodeId, Inventory>,
-        unreadable_nodes: NodeSet,
-        stable: &StableStates,
-    ) -> Result<JobState, NodeSet> {
-        select_state(rank_count, inventories, unreadable_nodes, stable)
     }
 }
 
@@ -374,8 +370,6 @@ pub trait ProgramRules {
         work
     }
 }
-
-pub use crate::compat::recovery::rules::*;
 
 #[cfg(test)]
 mod tests {

@@ -77,7 +77,7 @@ const fn centred(flower: [u8; 4]) -> ([i64; WEIGHT_COUNT], i64) {
 impl Gradient {
     /// Returns the sum of two gradients.
     #[must_use]
-    pub const fn plus(mut self, other: Self) -> Self {
+    pub(crate) const fn plus(mut self, other: Self) -> Self {
         let mut index = 0;
         while index < WEIGHT_COUNT {
             self.sums[index] += other.sums[index];
@@ -97,7 +97,7 @@ impl Weights {
 
     /// Returns the weights after a step against the gradient of all flowers.
     #[must_use]
-    pub const fn after_step(mut self, gradient: Gradient) -> Self {
+    pub(crate) const fn after_step(mut self, gradient: Gradient) -> Self {
         let mut index = 0;
         while index < WEIGHT_COUNT {
             self.0[index] -= gradient.sums[index] >> RATE_BITS;

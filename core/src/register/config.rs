@@ -106,14 +106,14 @@ impl<R> Config<R> {
 
     /// Returns true if `process` is the main process of another member.
     #[must_use]
-    pub fn is_peer(&self, process: ProcessId) -> bool {
+    pub(crate) fn is_peer(&self, process: ProcessId) -> bool {
         process == ProcessId::main(process.node)
             && process.node != self.me
             && process.node.0 < self.settings.members
     }
 
     /// Returns all bricks. The brick of this node comes last.
-    pub fn bricks(&self) -> impl Iterator<Item = NodeId> + use<R> {
+    pub(crate) fn bricks(&self) -> impl Iterator<Item = NodeId> + use<R> {
         let me = self.me;
         let brick_count = self.settings.bricks;
         let own_brick = (me.0 < brick_count).then_some(me);

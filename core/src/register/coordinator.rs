@@ -5,6 +5,7 @@ use super::config::RECOVER_AFTER_TRIES;
 use super::message::{BlockId, BlockState, Call, Message, Reply, Round, Timer, Timestamp};
 use super::rules::Rules;
 use super::{Config, Register, UPPER_CALL};
+use crate::behaviour::{FIXED_TRIES, REPEATS_WITHOUT_BACKOFF};
 use crate::{CallId, Context, NodeId, OpaqueValue, ReplyCount, StableHash};
 use alloc::vec::Vec;
 
@@ -313,7 +314,9 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
         operation.try_count += 1;
         let Operation { call, phase, round, answers, try_count, .. } = *operation;
         if try_count >= self.timeouts.tries(config.settings().tries) {
-            self.timeouts.on_given_up(round.number);
+            if !cx.has_bug(FIXED_TRIES) {
+                self.timeouts.on_given_up(round.number);
+            }
             return self.finish_operation(id, Reply::Aborted, cx);
         }
         let previous_highest = match phase {
@@ -321,6 +324,9 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
                 if config.rules.is_quorum(answers.received, config.settings().bricks) =>
             {
                 previous_highest
+            }
+            _ if self.timeouts.backs_off(try_count) && !cx.has_bug(REPEATS_WITHOUT_BACKOFF) => {
+                return;
             }
             _ if self.timeouts.repeats_requests(try_count) => {
                 return self.send_requests(config, id, cx);

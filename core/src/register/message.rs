@@ -41,7 +41,7 @@ impl fmt::Display for Timestamp {
 debug_as_display!(Timestamp);
 
 /// The state of a block in a brick.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct BlockState<V> {
     /// The highest timestamp that a coordinator has announced with [`Message::Order`]. The brick refuses all lower
@@ -51,17 +51,6 @@ pub struct BlockState<V> {
     pub written: Timestamp,
     /// The value, or `None` before the first write.
     pub value: Option<V>,
-}
-
-/// Prints the former name `Held`, so that traces stay comparable.
-impl<V: fmt::Debug> fmt::Debug for BlockState<V> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Held")
-            .field("ordered", &self.ordered)
-            .field("written", &self.written)
-            .field("value", &self.value)
-            .finish()
-    }
 }
 
 impl<V> BlockState<V> {

@@ -208,7 +208,7 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
     /// Returns true if this node takes part. It does so once the number of its start is durable, unless its disk was
     /// replaced.
     #[must_use]
-    pub fn takes_part(&self, config: &Config<R>) -> bool {
+    pub(crate) fn takes_part(&self, config: &Config<R>) -> bool {
         config.rules.may_vote(self.starts)
     }
 
@@ -223,7 +223,7 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
 
     /// Starts a call for a layer above, in place of its previous call. The layer finds the resulting value with
     /// [`Register::upper_value`].
-    pub fn start_upper_call(
+    pub(crate) fn start_upper_call(
         &mut self,
         config: &Config<R>,
         call: Call<V>,
@@ -236,13 +236,13 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
 
     /// Returns the value of the block after the last call of a layer above that was not aborted.
     #[must_use]
-    pub const fn upper_value(&self) -> Option<V> {
+    pub(crate) const fn upper_value(&self) -> Option<V> {
         self.upper_value
     }
 
     /// Returns the call of a layer above that is in progress.
     #[must_use]
-    pub fn upper_call(&self) -> Option<Call<V>> {
+    pub(crate) fn upper_call(&self) -> Option<Call<V>> {
         let mut operations = self.operations.iter();
         operations.find(|operation| operation.id == UPPER_CALL).map(|operation| operation.call)
     }
@@ -254,9 +254,7 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
     }
 
     /// Returns the calls in progress.
-    pub fn calls_in_progress(&self) -> impl Iterator<Item = CallId> {
+    pub(crate) fn calls_in_progress(&self) -> impl Iterator<Item = CallId> {
         self.operations.iter().map(|operation| operation.id)
     }
 }
-
-pub use crate::compat::register::*;

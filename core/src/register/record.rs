@@ -58,5 +58,3 @@ pub fn block_at(slot: u64) -> Option<(BlockId, u8)> {
 pub fn initial_record<V: OpaqueValue>() -> (DiskPlace, Record<V>) {
     starts::initial_record::<Register<V, CorrectRules>>()
 }
-
-pub use crate::compat::register::record::*;

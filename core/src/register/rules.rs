@@ -15,7 +15,6 @@ pub struct CorrectRules;
 impl Rules for CorrectRules {}
 
 /// The rules of bricks and coordinators.
-#[expect(deprecated, reason = "the methods call their former names, which programs may override")]
 pub trait Rules: Clone + Debug + Eq + Send + Sync + 'static {
     /// Returns true if a node takes part: its brick answers, and its coordinator serves clients. The number of the
     /// node's start must be durable, and its disk must not have been replaced.
@@ -93,7 +92,7 @@ pub trait Rules: Clone + Debug + Eq + Send + Sync + 'static {
 
     /// Returns true if an answer to the round `answered_round` counts for the operation in the round `current_round`.
     fn counts_answer(&self, current_round: Round, answered_round: Round) -> bool {
-        self.counts_for(current_round, answered_round)
+        current_round == answered_round
     }
 
     /// Returns true if a coordinator has a timestamp ordered before it writes a value with it.
@@ -114,7 +113,7 @@ pub trait Rules: Clone + Debug + Eq + Send + Sync + 'static {
 
     /// Returns the start number to put into a timestamp. `start` is the number of the coordinator's current start.
     fn timestamp_start_number(&self, start: StartNumber) -> StartNumber {
-        self.names_start(start)
+        start
     }
 
     /// Returns true if a new call does not restart the retry timer of the calls in progress.
@@ -126,20 +125,4 @@ pub trait Rules: Clone + Debug + Eq + Send + Sync + 'static {
     fn learns_timestamps(&self) -> bool {
         true
     }
-
-    // Former names. The bodies are here because programs may override them.
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `counts_answer`"]
-    fn counts_for(&self, current_round: Round, answered_round: Round) -> bool {
-        current_round == answered_round
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "renamed to `timestamp_start_number`"]
-    fn names_start(&self, start: StartNumber) -> StartNumber {
-        start
-    }
 }
-
-pub use crate::compat::register::rules::*;

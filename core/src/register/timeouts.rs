@@ -4,9 +4,9 @@
 //! doubles its tries. It halves them again after each write that has needed less than a quarter of them. A read does not
 //! count, because it may need no disk.
 
-/// The most tries between two repetitions of a request. Slow bricks need few repetitions, but a lost request must not delay a
+/// The most tries until the first repetition of a request. Slow bricks need few repetitions, but a lost request must not delay a
 /// call for long.
-const MAX_TRIES_BETWEEN_REQUESTS: u32 = 4;
+const MAX_TRIES_UNTIL_REPETITION: u32 = 4;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Timeouts {
@@ -28,7 +28,12 @@ impl Timeouts {
     }
 
     pub(super) fn repeats_requests(&self, try_count: u32) -> bool {
-        try_count.is_multiple_of(self.factor.min(MAX_TRIES_BETWEEN_REQUESTS))
+        try_count.is_multiple_of(self.factor.min(MAX_TRIES_UNTIL_REPETITION))
+    }
+
+    /// Slow bricks may be slow because of the repetitions, so for them the time until the next one doubles.
+    pub(super) const fn backs_off(&self, try_count: u32) -> bool {
+        self.factor > 1 && !try_count.is_power_of_two()
     }
 
     pub(super) fn on_given_up(&mut self, round: u32) {

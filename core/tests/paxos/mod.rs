@@ -49,7 +49,11 @@ impl Cluster {
 
     /// Ends three rounds of this node alone. It then leads, unless it is cut off or another leader is accepted.
     fn elect(&mut self, id: NodeId) {
-        for _ in 0..3 {
+        self.end_round(id);
+        self.settle();
+        // A node that has just promised another ballot runs one round later.
+        let round_count = if self.leads(id) { 2 } else { 3 };
+        for _ in 0..round_count {
             self.end_round(id);
             self.settle();
         }

@@ -22,7 +22,7 @@ struct Script {
 
 #[test]
 fn every_transcript_holds() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("transcripts/paxos");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/transcripts/paxos");
     let mut files: Vec<PathBuf> = fs::read_dir(&folder)
         .expect("the folder of transcripts")
         .map(|entry| entry.expect("a readable entry").path())
@@ -65,14 +65,16 @@ fn replay(text: &str) -> String {
             lines.append(&mut script.output);
         } else if !line.is_empty() && !line.starts_with('#') {
             script.run_command(line);
-            script.output.extend(script.cluster.effects.drain(..).filter_map(describe));
+            script.output.extend(
+                script.cluster.effects.drain(..).filter_map(|(id, effect)| describe(id, effect)),
+            );
         }
     }
     script.cluster.assert_agreement();
     lines.join("\n") + "\n"
 }
 
-fn describe((id, effect): (NodeId, Effect<Paxos<Kv, CorrectRules>>)) -> Option<String> {
+fn describe(id: NodeId, effect: Effect<Paxos<Kv, CorrectRules>>) -> Option<String> {
     Some(match effect {
         Effect::Arm { .. } => return None,
         Effect::Send { to, message } => format!("{id} -> {to}: {:?}", message.body),

@@ -12,6 +12,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+import numpy as np
 import torch
 import torch.distributed as dist
 
@@ -57,7 +58,7 @@ def continues(step: int) -> None:
     ask_checker({"event": "continues", "start": step})
 
 
-def trained(step: int, batch: torch.Tensor, model: torch.nn.Module) -> None:
+def trained(step: int, batch: object, model: torch.nn.Module) -> None:
     """Reports a step, counted from 1, after the optimizer has changed the weights."""
     global last_step
     if not CHECKER and not REFERENCE_STEPS:
@@ -68,7 +69,7 @@ def trained(step: int, batch: torch.Tensor, model: torch.nn.Module) -> None:
         fail(f"rank {RANK} goes from step {last_step} to step {step}")
     last_step = step
     result = {
-        "batch": digest(batch),
+        "batch": digest(batch, is_batch=True),
         "weights": digest(list(model.parameters())),
         "state": digest(model.state_dict()),
     }
@@ -82,17 +83,30 @@ def trained(step: int, batch: torch.Tensor, model: torch.nn.Module) -> None:
         sys.exit()
 
 
-def digest(value: object) -> str:
-    """Hashes tensors and plain values, also in containers. The text of any other object may have its address, so it is left out."""
+def digest(value: object, is_batch: bool = False) -> str:
+    """Hashes tensors, arrays and plain values, also in containers.
+
+    The text of any other object may have its address. So it is left out of a state, and refused in a batch.
+    """
     hashed = hashlib.sha256()
     if isinstance(value, torch.Tensor):
-        hashed.update(value.detach().flatten().view(torch.uint8).numpy().tobytes())
+        # A slice with a step is not contiguous, so it cannot be viewed as bytes.
+        flat = value.detach().flatten().clone(memory_format=torch.contiguous_format)
+        hashed.update(flat.view(torch.uint8).numpy().tobytes())
+    elif isinstance(value, (np.ndarray, np.generic)) and not value.dtype.hasobject:
+        hashed.update(value.tobytes())
     elif isinstance(value, dict):
-        hashed.update(" ".join(sorted(map(digest, value.items()))).encode())
-    elif isinstance(value, (list, tuple)):
-        hashed.update(" ".join(map(digest, value)).encode())
-    elif isinstance(value, (int, float, str, bytes)):
+        hashed.update(
+            " ".join(sorted(digest(item, is_batch) for item in value.items())).encode()
+        )
+    elif isinstance(value, (list, tuple, range, np.ndarray)):
+        hashed.update(" ".join(digest(item, is_batch) for item in value).encode())
+    elif value is None or isinstance(value, (int, float, str, bytes)):
         hashed.update(repr(value).encode())
+    elif is_batch:
+        fail(
+            f"the batch has a {type(value).__name__}, which cannot be compared; pass its indices"
+        )
     return hashed.hexdigest()[:12]
 
 

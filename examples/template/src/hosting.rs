@@ -5,8 +5,8 @@ use crate::system::Planted;
 use interregnum_core::encoded::{EncodedMachineConfig, decode};
 use interregnum_core::{NodeId, Span};
 
-/// Returns the machine of one node in a cluster of this size.
-pub(crate) fn configure(node_count: u8) -> EncodedMachineConfig {
+/// Returns the machine of a node in a cluster of this size.
+pub(crate) fn configure(_node: NodeId, node_count: u8) -> EncodedMachineConfig {
     let config = Config { nodes: node_count, heartbeat: Span::millis(100), bug: Planted::of(None) };
     EncodedMachineConfig::of::<Node>(config)
 }

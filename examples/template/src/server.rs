@@ -10,6 +10,7 @@ use interregnum_host::{Client, ClusterSettings, DataFolder, Identity, Keys, Node
 use std::error::Error;
 use std::net::SocketAddr;
 use std::path::Path;
+use std::str::FromStr;
 use std::sync::mpsc::channel;
 use std::time::Duration;
 
@@ -21,24 +22,27 @@ pub(crate) fn run(args: &[String]) -> Result<(), Box<dyn Error>> {
     match &args.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         ["key", file] => drop(Keys::create(Path::new(file))?),
         ["create", folder, number] => {
-            let process = ProcessId::main(NodeId(number.parse()?));
+            let process = ProcessId::main(NodeId(parse(number, "the number of a node")?));
             DataFolder::create(Path::new(folder), Identity { cluster: CLUSTER, process }, &[])?;
         }
         ["run", folder, key, nodes @ ..] => {
-            let nodes = nodes.iter().map(|node| node.parse()).collect::<Result<Vec<_>, _>>()?;
-            let machine = configure(u8::try_from(nodes.len())?);
+            let nodes = addresses(nodes)?;
+            let folder = DataFolder::open(Path::new(folder))?;
+            let machine = configure(folder.identity().process.node, u8::try_from(nodes.len())?);
             let cluster = ClusterSettings {
                 processes: ClusterSettings::one_each(nodes),
                 keys: Keys::read(Path::new(key))?,
                 recording_limit: 256 << 20,
             };
-            let folder = DataFolder::open(Path::new(folder))?;
             let node = Node::new(machine, folder, cluster)?;
             return Err(node.run()?.into());
         }
         ["write", value, key, nodes @ ..] if !nodes.is_empty() => {
-            let nodes = nodes.iter().map(|node| node.parse()).collect::<Result<Vec<_>, _>>()?;
-            println!("{}", write_value(&nodes, &Keys::read(Path::new(key))?, value.parse()?)?);
+            let nodes = addresses(nodes)?;
+            println!(
+                "{}",
+                write_value(&nodes, &Keys::read(Path::new(key))?, parse(value, "a number")?)?
+            );
         }
         _ => {
             return Err(
@@ -48,6 +52,14 @@ pub(crate) fn run(args: &[String]) -> Result<(), Box<dyn Error>> {
         }
     }
     Ok(())
+}
+
+fn parse<T: FromStr>(argument: &str, expected: &str) -> Result<T, String> {
+    argument.parse().map_err(|_| format!("found `{argument}`, expected {expected}"))
+}
+
+fn addresses(nodes: &[&str]) -> Result<Vec<SocketAddr>, String> {
+    nodes.iter().map(|node| parse(node, "an address such as 10.0.0.1:7400")).collect()
 }
 
 /// Writes a value through one of the nodes. Retries until a node has done it, so the value may be written more than once.

@@ -197,7 +197,8 @@ impl<'t> Narrator<'_, 't> {
             }
             if !words.is_empty() {
                 self.add_clauses(
-                    (index, followed),
+                    index,
+                    followed,
                     &std::mem::take(&mut pending),
                     &mut link,
                     &mut clauses,
@@ -214,7 +215,7 @@ impl<'t> Narrator<'_, 't> {
             }
             pending.extend(line.activities.iter().map(|it| (number, &it.activity)));
         }
-        self.add_clauses((index, followed), &pending, &mut link, &mut clauses);
+        self.add_clauses(index, followed, &pending, &mut link, &mut clauses);
         shortened(clauses)
     }
 
@@ -226,7 +227,8 @@ impl<'t> Narrator<'_, 't> {
     /// `link` is the connection that the step has named last.
     fn add_clauses(
         &self,
-        (index, followed): (usize, &BTreeSet<u64>),
+        index: usize,
+        followed: &BTreeSet<u64>,
         activities: &[Placed<'_>],
         link: &mut Option<Link>,
         clauses: &mut Vec<Clause>,
@@ -354,7 +356,7 @@ impl<'t> Narrator<'_, 't> {
                 let writer = self.steps.connections.writers.get(&(index, link, *position));
                 let sent_at_ns = match writer {
                     Some(writer) => Some(self.steps.all[*writer].last_ns()),
-                    None if link.is_udp => line.sent_at_ns,
+                    None if link.is_udp => line.sent_at.map(|at| at.0),
                     None => None,
                 };
                 let delay = match sent_at_ns {

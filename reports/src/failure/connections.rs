@@ -76,7 +76,7 @@ impl<'t> Connections<'t> {
             let Some(node) = step.node else { continue };
             for activity in Vec::from_iter(step.activities()) {
                 if let Some(link) = link_of(activity).filter(|link| !link.is_udp) {
-                    connections.add((index, step), node, link, activity);
+                    connections.add(index, step, node, link, activity);
                 }
             }
             if step.has(Kind::Crashed) || step.has(Kind::Halted) {
@@ -90,7 +90,8 @@ impl<'t> Connections<'t> {
 
     fn add(
         &mut self,
-        (index, step): (usize, &mut TraceStep<'t>),
+        index: usize,
+        step: &mut TraceStep<'t>,
         node: NodeId,
         link: Link,
         activity: &'t Activity,

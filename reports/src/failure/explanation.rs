@@ -1,7 +1,6 @@
 //! The explanation of a failure: one sentence, the faults, and the steps that led to it.
 //!
-//! It is stored beside its run, not in it: programs write `KeptRun` and `Evidence` as literals, so these cannot gain
-//! fields. Older results are explained from their recordings.
+//! It is stored beside its run. Results that lack it are explained from their recordings.
 
 use super::activities::whole_values;
 use super::evidence::{PlacedEvidence, last_lines};
@@ -9,14 +8,12 @@ use super::fault_list;
 use super::habits::Habits;
 use super::kept_run::KeptRun;
 use super::losses;
-use super::moments::value::followed_value;
 use super::moments::{FailureStory, MachineFacts, nodes_of};
 use super::ranking::{Origin, Scope, rank};
 use super::steps::Steps;
 use super::suspects::Signs;
 use super::wait_chain::WaitChain;
 use super::wording::{Narrator, StepStyle};
-use crate::failure::limit::{SearchLimit, ServerRun};
 use crate::formatting::{format_count, format_number};
 use crate::story::debug_tree::outline;
 use crate::story::node_names::Names;
@@ -25,27 +22,26 @@ use crate::story::values::{names_in, quoted_words_in, sentence};
 use crate::story::words::{Words, calm_began_ns};
 use crate::story::{Moment, Story};
 use interregnum_core::NodeSet;
-use interregnum_sim::campaign::recording::{
-    FailureTrace, LogLine, RunLog, record_failure_within, trace_failure, usual_log_patterns,
-};
-use interregnum_sim::campaign::shrink::{
-    FailingSeeds, Reduction, ShrinkError, ShrunkRun, faults_and_events,
+use interregnum_sim::campaign::investigation::{Repetition, RunSource};
+use interregnum_sim::campaign::recording::{FailureTrace, RunLog};
+use interregnum_sim::campaign::reduction::{
+    FailingSeeds, ReducedRun, ReductionError, faults_and_events,
 };
 use interregnum_sim::check::PlantedBug;
-use interregnum_sim::check::common::REPEATABLE;
-use interregnum_sim::internal::rare_paths_in;
-use interregnum_sim::internal::{Chronicle, Chronicler, trace_servers};
-use interregnum_sim::outcome::stored_text::{HEALED_NODES_ADVICE, STOPPED_AT_BUDGET};
+use interregnum_sim::cluster::rare_paths::rare_paths_in;
 use interregnum_sim::outcome::{Observed, Outcome, TraceLine, Violation, as_hex};
+use interregnum_sim::record::chronicle::Chronicle;
 use interregnum_sim::record::traced::PowerFailure;
-use interregnum_sim::registry::{AnySystem, PreparedScenario};
-use interregnum_sim::run::monitor::Monitor;
+use interregnum_sim::registry::AnySystem;
 use interregnum_sim::scenario::Scenario;
 use interregnum_sim::system::NodeKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
+/// Ends the description of a reduced scenario that is perhaps far from the smallest one.
+pub(crate) const STOPPED_AT_BUDGET: &str =
+    " The reduction stopped at its budget or an interrupt, so a smaller run may exist.";
 /// The most lines of evidence after the steps.
 const MAX_LEADS: usize = 7;
 /// The keys of longer evidence are not followed.
@@ -86,7 +82,7 @@ pub struct Explanation {
     /// The names of the further processes of a node, such as `p1 is store`. Empty if there is only one.
     pub processes: String,
     /// The run that the other fields describe, if it is not the original one.
-    pub reduced: Option<Box<ReducedRun>>,
+    pub reduced: Option<Box<ExplainedReduction>>,
     /// The reason if a reduction has failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_reduced: Option<String>,
@@ -137,7 +133,7 @@ pub struct Step {
 
 /// What an explanation needs beside the trace of its run.
 #[derive(Default)]
-pub(super) struct Background<'b> {
+pub(super) struct Background {
     pub(super) kinds: Vec<NodeKind>,
     pub(super) is_reduced: bool,
     /// The patterns of the lines that programs print in runs that pass.
@@ -147,13 +143,14 @@ pub(super) struct Background<'b> {
     /// True if the failed property is that of a lower layer.
     pub(super) is_of_lower_layer: bool,
     pub(super) chronicle: Option<Chronicle>,
-    pub(super) servers: Option<ServerRun<'b>>,
+    /// True for the servers of a programs file.
+    pub(super) is_of_servers: bool,
 }
 
 /// A smaller run with the same failure.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
-pub struct ReducedRun {
+pub struct ExplainedReduction {
     /// The run. Its command line is empty if its scenario was not stored.
     pub run: KeptRun,
     /// The number of its nodes.
@@ -167,60 +164,52 @@ pub struct ReducedRun {
 }
 
 impl Explanation {
-    /// Explains `run`, a failed run of `scenario`, or instead `shrunk`. If `records` is true, which a page needs, the explained
-    /// run gets a recording with the lines of the steps.
-    pub(crate) fn within(
-        (system, scenario): (&dyn AnySystem, &Scenario),
+    /// Explains the run of `scenario` that has failed.
+    pub(super) fn of_original(
+        system: &dyn AnySystem,
+        scenario: &Scenario,
         run: &mut KeptRun,
-        shrunk: Option<&ShrunkRun>,
-        records: bool,
-        limit: &SearchLimit<'_>,
+        repetition: Option<Repetition>,
     ) -> Self {
-        let Some(shrunk) = shrunk else {
-            return Self::of_system((system, scenario), run, false, limit);
-        };
-        let command =
-            run.reduction.as_ref().map(|file| run.shrunk_command(file)).unwrap_or_default();
-        let mut small = KeptRun::new(shrunk.outcome.clone(), run.judgement.clone(), command);
-        let monitors: (&dyn Monitor, &dyn Monitor) = (limit.essential, limit);
-        if records && limit.servers.is_none() {
-            small.recording =
-                record_failure_within(system, &shrunk.scenario, &shrunk.outcome, monitors);
-        }
-        let explanation = Self::of_system((system, &shrunk.scenario), &mut small, true, limit);
-        let mut reduction = Reduction::new(system, limit);
-        reduction.effort = limit.effort;
-        let reduced = ReducedRun {
-            run: small,
-            nodes: shrunk.scenario.cluster.nodes,
-            faults: shrunk.scenario.fault_count() as u64,
-            seeds: reduction.count_failing_seeds(shrunk),
-            gave_up: shrunk.gave_up,
-        };
-        Self { seed: run.outcome.seed, reduced: Some(Box::new(reduced)), ..explanation }
+        Self::of_system(system, scenario, run, repetition, Background::default())
+    }
+
+    /// Explains the result of a reduction. `run` has its outcome and its recording.
+    pub(super) fn of_reduced(
+        system: &dyn AnySystem,
+        reduced: &ReducedRun,
+        mut run: KeptRun,
+        repetition: Option<Repetition>,
+        seeds: FailingSeeds,
+    ) -> Self {
+        let ReducedRun { scenario, gave_up, .. } = reduced;
+        let background = Background { is_reduced: true, ..Background::default() };
+        let explanation = Self::of_system(system, scenario, &mut run, repetition, background);
+        let nodes = scenario.cluster.nodes;
+        let faults = scenario.fault_count() as u64;
+        let reduced = ExplainedReduction { run, nodes, faults, seeds, gave_up: *gave_up };
+        Self { reduced: Some(Box::new(reduced)), ..explanation }
     }
 
     fn of_system(
-        (system, scenario): (&dyn AnySystem, &Scenario),
+        system: &dyn AnySystem,
+        scenario: &Scenario,
         run: &mut KeptRun,
-        is_reduced: bool,
-        limit: &SearchLimit<'_>,
+        repetition: Option<Repetition>,
+        mut background: Background,
     ) -> Self {
-        let Ok(prepared) = system.prepare(scenario) else { return Self::of_recording(run) };
-        let parts = system.parts().iter().enumerate().skip(1);
+        let Some(repetition) = repetition else { return Self::of_recording(run) };
+        if repetition.source == RunSource::Recording {
+            return Self::of_repeated_run(scenario, run, repetition, background);
+        }
+        let parts = system.description().parts.iter().enumerate().skip(1);
         let processes = Vec::from_iter(parts.map(|(number, name)| format!("p{number} is {name}")));
         let failed = run.outcome.violation.as_ref().map(|violation| &*violation.invariant);
-        let background = Background {
-            kinds: system.node_kinds(),
-            is_reduced,
-            parts: system.parts(),
-            is_of_lower_layer: system.lower_properties().iter().any(|it| Some(it.id) == failed),
-            servers: limit.servers,
-            ..Background::default()
-        };
-        let monitors = (limit.essential, limit.compares_runs.then_some(limit as &dyn Monitor));
-        let mut explanation =
-            Self::of_repeated_run((&*prepared, scenario), run, background, monitors);
+        background.kinds = system.description().node_kinds.to_vec();
+        background.parts = system.description().parts;
+        background.is_of_lower_layer =
+            system.lower_properties().iter().any(|it| Some(it.id) == failed);
+        let mut explanation = Self::of_repeated_run(scenario, run, repetition, background);
         explanation.processes = processes.join(", ");
         let bug = system.mutants().iter().find(|bug| scenario.mutant.as_deref() == Some(bug.id));
         // A bug that any property may catch is that of a test, and has no description of its own.
@@ -231,56 +220,24 @@ impl Explanation {
         explanation
     }
 
-    /// Explains a run as it is.
-    #[must_use]
-    pub fn of_prepared(
-        (prepared, scenario): (&dyn PreparedScenario, &Scenario),
-        run: &mut KeptRun,
-        monitor: &dyn Monitor,
-    ) -> Self {
-        Self::of_repeated_run(
-            (prepared, scenario),
-            run,
-            Background::default(),
-            (monitor, Some(monitor)),
-        )
-    }
-
-    /// `limit` cancels only the runs with which the logs are compared. Without it, there are none.
+    /// The recording of the run, if it has one, gets the lines of the steps.
     fn of_repeated_run(
-        (prepared, scenario): (&dyn PreparedScenario, &Scenario),
+        scenario: &Scenario,
         run: &mut KeptRun,
-        mut background: Background<'_>,
-        (monitor, limit): (&dyn Monitor, Option<&dyn Monitor>),
+        repetition: Repetition,
+        mut background: Background,
     ) -> Self {
-        let chronicler = Chronicler::new(monitor);
-        let trace = match background.servers {
-            Some(servers) => {
-                let value = run.outcome.violation.as_ref().and_then(followed_value);
-                trace_servers(prepared, &run.outcome, servers.evidence, value, &chronicler)
-            }
-            None => trace_failure(prepared, &run.outcome, &chronicler),
-        };
-        if let Some(trace) = &trace {
-            background.chronicle = chronicler.into_chronicle();
-            if background.servers.is_some_and(|servers| servers.records) {
-                run.recording = Some(trace.to_recording());
-            }
-        }
-        let should_repeat =
-            run.outcome.violation.as_ref().is_some_and(|it| it.invariant != REPEATABLE.id);
-        let has_changed = should_repeat && trace.is_none() && !monitor.is_cancelled();
+        let Repetition { source, trace, chronicle, usual_lines, has_changed } = repetition;
         let trace = trace.unwrap_or_default();
-        let mut activities = trace.events.iter().flat_map(|event| &event.activities);
-        if activities.any(|told| LogLine::of(&told.activity).is_some())
-            && !run.outcome.was_never_ready()
-            && let Some(limit) = limit
-        {
-            background.usual_lines = usual_log_patterns(prepared, run.outcome.seed, limit);
-        }
+        background.chronicle = chronicle;
+        background.usual_lines = usual_lines;
+        background.is_of_servers = source == RunSource::Servers;
         let (mut explanation, lines) = Self::of_trace(&run.outcome, &trace, &background);
+        if let (Some(name), Some(story)) = (&scenario.script, &mut explanation.story) {
+            story.notes.insert(0, describe_script(name, &run.outcome));
+        }
         if has_changed {
-            let reason = if background.servers.is_some() { NOT_REPEATED } else { CHANGED_BY_TRACE };
+            let reason = if background.is_of_servers { NOT_REPEATED } else { CHANGED_BY_TRACE };
             explanation.leads.push(reason.to_owned());
             explanation.is_told_by_story = false;
         }
@@ -313,7 +270,7 @@ impl Explanation {
     pub(super) fn of_trace<'t>(
         outcome: &Outcome,
         trace: &'t FailureTrace,
-        background: &Background<'_>,
+        background: &Background,
     ) -> (Self, Vec<&'t TraceLine>) {
         let nodes = &NodeNames::of(&background.kinds);
         let all_names = Names { nodes, parts: background.parts };
@@ -408,7 +365,7 @@ impl Explanation {
         let power_failures = losses::by_importance(trace, violation);
         chosen.extend(losses::latest_steps_with_losses(&steps, &power_failures));
         let note = |step| evidence.note(step).or((Some(step) == failing).then(String::new));
-        explanation.steps = tell(&narrator, (trace, &power_failures), &chosen, &note, is_stall);
+        explanation.steps = tell(&narrator, trace, &power_failures, &chosen, &note, is_stall);
         if trace.limits().tells_all_faults {
             let all_nodes = background.chronicle.as_ref().map(|it| it.nodes).unwrap_or_default();
             let words = Words { names: all_names, outcome, all_nodes };
@@ -424,7 +381,7 @@ impl Explanation {
         explanation.waits = waits.iter().map(|wait| wait.words.clone()).collect();
         explanation.leads = evidence.rest(&chosen, MAX_LEADS);
         let evidence_count = explanation.leads.len();
-        for line in violation.last_lines() {
+        for line in &violation.last_lines {
             explanation.leads.push(line.describe(&|node| nodes.of_node(node)));
         }
         if let Some(habits) = habits {
@@ -452,7 +409,7 @@ impl Explanation {
             explanation.leads.extend(narrator.describe_others(outcome, &suspects, habits));
         }
         explanation.is_told_by_story = is_brief && !explanation.steps.is_empty();
-        let tells_servers = background.servers.is_some() && background.chronicle.is_some();
+        let tells_servers = background.is_of_servers && background.chronicle.is_some();
         if explanation.is_told_by_story || tells_servers {
             let story = FailureStory {
                 narrator: &narrator,
@@ -479,7 +436,6 @@ impl Explanation {
                 };
                 explanation.story = Some(story.tell_machines(&facts));
             } else {
-                explanation.sentence = explanation.sentence.replace(HEALED_NODES_ADVICE, "");
                 let last_words = story.last_words().unwrap_or_default();
                 explanation.story = Some(story.tell_servers(&explanation.sentence, &waits));
                 explanation.sentence += &last_words;
@@ -511,9 +467,9 @@ impl Explanation {
     }
 
     /// Marks the faults that a reduction could not remove, or keeps the reason why it has failed.
-    pub(super) fn set_reduction(&mut self, result: Option<&Result<ShrunkRun, ShrinkError>>) {
-        self.not_reduced = result.and_then(|it| it.as_ref().err()).map(ShrinkError::to_string);
-        let Some(Ok(ShrunkRun { scenario, gave_up: false, .. })) = result else { return };
+    pub(super) fn set_reduction(&mut self, result: Option<&Result<ReducedRun, ReductionError>>) {
+        self.not_reduced = result.and_then(|it| it.as_ref().err()).map(ReductionError::to_string);
+        let Some(Ok(ReducedRun { scenario, gave_up: false, .. })) = result else { return };
         let numbers = (0..).zip(&scenario.faults).map(|(index, fault)| fault.dice.unwrap_or(index));
         let mut needed = BTreeSet::from_iter(numbers);
         needed.extend(scenario.members().changes.iter().filter_map(|change| change.dice));
@@ -538,7 +494,7 @@ impl Explanation {
         if let Some(reason) = &self.not_reduced {
             return Some(format!("The run was not reduced: {reason}."));
         }
-        let ReducedRun { run, nodes, seeds, gave_up, .. } = &**self.reduced.as_ref()?;
+        let ExplainedReduction { run, nodes, seeds, gave_up, .. } = &**self.reduced.as_ref()?;
         let [before, after] = [original, run].map(|run| {
             let (faults, events) = faults_and_events(&run.outcome);
             format!("{} and {}", format_count(faults, "fault"), format_count(events, "event"))
@@ -557,6 +513,13 @@ impl Explanation {
             if *gave_up { STOPPED_AT_BUDGET } else { "" },
         ))
     }
+}
+
+fn describe_script(name: &str, outcome: &Outcome) -> String {
+    if outcome.was_never_ready() {
+        return format!("The script `{name}` drove the run until the failure.");
+    }
+    format!("The script `{name}` drove the run until {}.", outcome.start_of_faults())
 }
 
 /// Returns the keys and values in the description of a failure, and in the calls and replies of its latest evidence.
@@ -578,7 +541,8 @@ fn keys_of(what: &str, violation: &Violation) -> BTreeSet<String> {
 /// Puts the chosen steps into words. A timer is named if it matters: it fires in another step, or the step is evidence.
 fn tell(
     narrator: &Narrator<'_, '_>,
-    (trace, power_failures): (&FailureTrace, &[PowerFailure]),
+    trace: &FailureTrace,
+    power_failures: &[PowerFailure],
     chosen: &BTreeSet<usize>,
     note: &dyn Fn(usize) -> Option<String>,
     is_stall: bool,

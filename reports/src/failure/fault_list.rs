@@ -23,7 +23,7 @@ pub(super) fn of_run(words: Words<'_>, scenario: &Scenario, begun: &[TracedFault
     let max_lines = if scenario.chaos.is_some() { MAX_RANDOM_FAULTS } else { MAX_LISTED_FAULTS };
     let mut lines = last_lines(described.collect(), max_lines, "earlier fault");
     let ready_ns = words.outcome.start_of_faults().as_nanos();
-    if !lines.is_empty() && ready_ns > 0 {
+    if !lines.is_empty() && ready_ns > 0 && scenario.script.is_none() {
         let text = "all programs are ready; the times in a scenario count from here";
         lines.insert(0, format!("at {}: {text}", time(ready_ns)));
     }
@@ -31,7 +31,7 @@ pub(super) fn of_run(words: Words<'_>, scenario: &Scenario, begun: &[TracedFault
         let founders = words.list(&scenario.founders().into(), &[]);
         lines.insert(0, format!("at the start, the members are {founders}"));
     }
-    let Clocks { rate_ppm, wall_offset } = scenario.clocks;
+    let Clocks { rate_ppm, wall_offset, .. } = scenario.clocks;
     if lines.is_empty() && (rate_ppm > 0 || wall_offset.0 > Span::ZERO) {
         lines.push(format!("from the start, rates of clocks are wrong by up to {rate_ppm} ppm, and wall clocks by up to {wall_offset}"));
     }

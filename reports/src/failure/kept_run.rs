@@ -3,15 +3,13 @@
 use crate::formatting::{self, format_count, format_number, quoted_bytes, shell_quoted};
 use interregnum_sim::campaign::odds::FailureOdds;
 use interregnum_sim::campaign::recording::FailureRecording;
-use interregnum_sim::campaign::shrink::ShrunkRun;
+use interregnum_sim::campaign::reduction::ReducedRun;
+use interregnum_sim::check::HighlightedFault;
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::outcome::stored_text::{
-    Replayer, STOPPED_AT_BUDGET, fault_number, has_stopped_at_budget,
-};
 use interregnum_sim::outcome::verdict::Judgement;
 use interregnum_sim::outcome::{Observed, Outcome};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::path::Path;
 
 /// A run that is kept with all of its data.
@@ -28,15 +26,17 @@ pub struct KeptRun {
     pub recording: Option<FailureRecording>,
     /// The smaller set of faults that causes the same failure, if one was searched for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub reduction: Option<ShrunkScenario>,
+    pub reduction: Option<ReducedScenario>,
     /// The probability of the failure at several times, if it was estimated.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub odds: Vec<FailureOdds>,
 }
 
-/// The scenario to which a failing run was shrunk: with fewer faults, but the same failure.
+/// The scenario to which a failing run was reduced: with fewer faults, but the same failure.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct ShrunkScenario {
+#[serde(remote = "Self")]
+#[schemars(!remote)]
+pub struct ReducedScenario {
     /// The scenario file with the remaining faults.
     pub file: String,
     /// The remaining faults, as that file describes them.
@@ -45,29 +45,46 @@ pub struct ShrunkScenario {
     #[serde(default)]
     pub targets: Vec<String>,
     /// The failure that the remaining faults cause. The same property fails, but possibly earlier and with other
-    /// details. A further sentence says if the reduction stopped at its budget.
+    /// details.
     #[serde(default)]
     pub shows: String,
     /// The number of faults that the original run had.
     pub planned: u64,
+    /// True if the reduction stopped at its budget or an interrupt, so that a smaller scenario may exist.
+    #[serde(default)]
+    pub stopped_early: bool,
 }
 
-impl ShrunkScenario {
-    /// Returns the summary for reports of a run that was shrunk to the scenario at `path`.
+impl Serialize for ReducedScenario {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Self::serialize(self, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for ReducedScenario {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut reduced = Self::deserialize(deserializer)?;
+        reduced.stopped_early |= crate::migration::take_early_stop(&mut reduced.shows);
+        Ok(reduced)
+    }
+}
+
+impl ReducedScenario {
+    /// Returns the summary for reports of a run that was reduced to the scenario at `path`.
     #[must_use]
-    pub fn of(path: &Path, shrunk: &ShrunkRun) -> Self {
-        let faults = shrunk.scenario.faults.iter().enumerate();
+    pub fn of(path: &Path, reduced: &ReducedRun) -> Self {
+        let faults = reduced.scenario.faults.iter().enumerate();
         let (faults, targets) = faults
             .map(|(index, fault)| {
                 let number = fault.dice.map_or(index, |dice| dice as usize);
                 (fault.to_string(), number)
             })
-            .chain(shrunk.scenario.members().changes.iter().map(|change| {
+            .chain(reduced.scenario.members().changes.iter().map(|change| {
                 (serde_json::json!(change).to_string(), change.dice.unwrap_or(0) as usize)
             }))
-            .map(|(fault, number)| (fault, target_of_fault(&shrunk.outcome, number)))
+            .map(|(fault, number)| (fault, target_of_fault(&reduced.outcome, number)))
             .unzip();
-        let shows = shrunk.outcome.violation.as_ref().map_or_else(String::new, |violation| {
+        let shows = reduced.outcome.violation.as_ref().map_or_else(String::new, |violation| {
             format!(
                 "{}, at {}: {}",
                 violation.invariant,
@@ -75,39 +92,65 @@ impl ShrunkScenario {
                 violation.sentence()
             )
         });
-        let shows = if shrunk.gave_up { format!("{shows}.{STOPPED_AT_BUDGET}") } else { shows };
         let file = path.display().to_string();
-        Self { file, faults, targets, shows, planned: shrunk.planned as u64 }
+        Self {
+            file,
+            faults,
+            targets,
+            shows,
+            planned: reduced.planned as u64,
+            stopped_early: reduced.gave_up,
+        }
     }
 
     /// Describes the size of this scenario beside that of the original run.
     pub(crate) fn describe_size(&self) -> String {
         let needed = format_count(self.faults.len() as u64, "fault");
         let planned = format_number(self.planned);
-        let note =
-            if has_stopped_at_budget(&self.shows) { " (the reduction stopped early)" } else { "" };
+        let note = if self.stopped_early { " (the reduction stopped early)" } else { "" };
         format!("A reduced scenario with this failure has {needed}; this run had {planned}{note}")
     }
 }
 
 /// Returns the number and target of a fault, as the pictures of the run show them. Empty if it did not begin.
 fn target_of_fault(outcome: &Outcome, number: usize) -> String {
+    let has_number =
+        |fault: &HighlightedFault| fault.number.is_some_and(|it| it as usize == number);
     let began =
-        outcome.highlights.iter().find(|event| fault_number(&event.what) == Some(number as u64));
+        outcome.highlights.iter().find(|event| event.fault.as_ref().is_some_and(has_number));
     began.map_or_else(String::new, |began| began.what.clone())
 }
 
+/// What the command line that repeats a run calls.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Replayer<'t> {
+    /// A Rust test, with this command after its seed.
+    Test(&'t str),
+    /// The subcommand `replay` of this program.
+    Program(&'t str),
+}
+
+impl<'t> Replayer<'t> {
+    /// Returns `None` for other lines.
+    pub(crate) fn of(line: &'t str) -> Option<Self> {
+        match line.strip_prefix("INTERREGNUM_SEED=") {
+            Some(rest) => Some(Self::Test(rest.split_once(' ')?.1)),
+            None => Some(Self::Program(line.split_once(" replay ")?.0)),
+        }
+    }
+}
+
 impl KeptRun {
-    /// Keeps a run that was neither recorded nor shrunk.
+    /// Keeps a run that was neither recorded nor reduced.
     #[must_use]
     pub const fn new(outcome: Outcome, judgement: Judgement, replay: String) -> Self {
         Self { outcome, judgement, replay, recording: None, reduction: None, odds: Vec::new() }
     }
 
     /// Returns the command that runs the smallest scenario. It begins with the same program as the run's own command.
-    pub(crate) fn shrunk_command(&self, shrunk: &ShrunkScenario) -> String {
+    pub(crate) fn reduced_command(&self, reduced: &ReducedScenario) -> String {
         // The stored path has this mark in place of bytes that are not UTF-8. Only a pattern can still match them.
-        let parts = shrunk.file.split(char::REPLACEMENT_CHARACTER).enumerate();
+        let parts = reduced.file.split(char::REPLACEMENT_CHARACTER).enumerate();
         let quote = |(index, part): (usize, &str)| match index {
             0 => shell_quoted(Path::new(part)),
             _ => quoted_bytes(part.as_bytes()),
@@ -131,7 +174,7 @@ impl KeptRun {
     /// Returns the property that failed first. If none did, returns the kind of result: `panic`, `stalled` or
     /// `inconclusive`.
     #[must_use]
-    pub fn failure_name(&self) -> &str {
+    pub(crate) fn failure_name(&self) -> &str {
         let result_kind = match &self.outcome.observed {
             Observed::Panicked(_) => "panic",
             other => formatting::observed_text(other),

@@ -311,7 +311,7 @@ impl<'t> Steps<'t> {
     }
 
     fn find_odd_arrivals(&mut self) {
-        let delay = |step: &TraceStep<'_>| step.first().at_ns.checked_sub(step.first().sent_at_ns?);
+        let delay = |step: &TraceStep<'_>| step.first().at_ns.checked_sub(step.first().sent_at?.0);
         let mut delays = Vec::from_iter(self.all.iter().filter_map(delay));
         delays.sort_unstable();
         let late = MIN_LATE_NS.max(delays.get(delays.len() / 2).unwrap_or(&0).saturating_mul(5));

@@ -2,12 +2,11 @@ use super::*;
 use crate::story::debug_tree::{changes, describe};
 use crate::story::values::{cut, names_in, readable, round_times, tokens};
 use crate::test_data;
-use interregnum_core::{NodeId, NodeSet};
+use interregnum_core::NodeSet;
 use interregnum_sim::campaign::recording::FailureTrace;
 use interregnum_sim::check::Evidence;
 use interregnum_sim::check::common::{PANIC, PROGRAMS_RUN};
 use interregnum_sim::cluster::event::EventKind;
-use interregnum_sim::outcome::stored_text::{QuotedLine, Statement};
 use interregnum_sim::outcome::verdict::judge;
 use interregnum_sim::outcome::{Observed, Outcome, TraceLine};
 use interregnum_sim::record::trace::StepEnd;
@@ -304,7 +303,7 @@ fn explained_with_kinds(outcome: &Outcome, trace: &FailureTrace) -> Explanation 
 fn violated(property: &str, what: &str) -> Outcome {
     let mut outcome = failed(&FailureTrace::default(), what, Vec::new());
     outcome.violation.as_mut().unwrap().invariant = property.to_owned();
-    outcome
+    test_data::as_stored_by_0_1_6(outcome)
 }
 
 #[test]
@@ -333,22 +332,14 @@ fn a_failure_names_its_node_once_and_keeps_the_words_of_the_user() {
     ] {
         let outcome = violated(property, stored);
         assert_eq!(explained_with_kinds(&outcome, &FailureTrace::default()).sentence, shown);
-        assert_eq!(outcome.violation.unwrap().statement().to_string(), stored);
+        assert_eq!(outcome.violation.unwrap().sentence(), stored);
     }
 }
 
 #[test]
 fn the_last_lines_of_a_program_are_evidence_and_no_part_of_the_verdict() {
-    let node = NodeId(1);
-    let quoted = |text: &str| QuotedLine::new("   0.500000".to_owned(), node, text.to_owned());
-    let lines = ["n0 | a; its last lines:", ""].map(quoted);
-    let stored = Statement::Program { node, host: "db-1", action: "exits" }.with_last_lines(&lines);
-    assert_eq!(
-        stored,
-        "n1 (db-1) exits; its last lines:\n   0.500000 n1 | n0 | a; its last lines:\n   0.500000 n1 | "
-    );
-
-    let outcome = violated(PROGRAMS_RUN.id, &stored);
+    let stored = "n1 (db-1) exits; its last lines:\n   0.500000 n1 | n0 | a; its last lines:\n   0.500000 n1 | ";
+    let outcome = violated(PROGRAMS_RUN.id, stored);
     let explanation = explained_with_kinds(&outcome, &FailureTrace::default());
     assert_eq!(explanation.sentence, "db-1 exits");
     assert_eq!(
@@ -375,9 +366,11 @@ fn evidence_names_its_node_and_keeps_a_state_as_it_is() {
 }
 
 #[test]
-fn a_check_can_quote_lines_without_a_time_and_a_node() {
+fn the_sentence_of_a_check_is_not_searched_for_last_lines() {
     let outcome = violated("own", "wrong; its last lines:\nn1 is | gone");
-    assert_eq!(explained_with_kinds(&outcome, &FailureTrace::default()).leads, ["n1 is | gone"]);
+    let explanation = explained_with_kinds(&outcome, &FailureTrace::default());
+    assert!(explanation.sentence.ends_with("is | gone"), "{}", explanation.sentence);
+    assert!(explanation.leads.is_empty());
 }
 
 #[test]

@@ -124,8 +124,8 @@ impl Narrator<'_, '_> {
                 + if is_lost { " (its message does not arrive)" } else { "" };
         }
         let mut words = String::new();
-        for limits in style.value_chars {
-            words = round_times(&self.describe_machine(step, style, *limits));
+        for &(long, short) in style.value_chars {
+            words = round_times(&self.describe_machine(step, style, long, short));
             if words.chars().count() <= style.max_chars {
                 break;
             }
@@ -135,7 +135,7 @@ impl Narrator<'_, '_> {
 
     /// Describes one line without the others of its step.
     pub(super) fn describe_line(&self, line: &TracedEvent) -> String {
-        let (words, end) = self.phrase(line, &[], (MAX_VALUE_CHARS, false));
+        let (words, end) = self.phrase(line, &[], MAX_VALUE_CHARS, false);
         format!("{words} {end}").trim_end().to_owned()
     }
 
@@ -143,12 +143,14 @@ impl Narrator<'_, '_> {
         &self,
         step: &TraceStep<'_>,
         style: StepStyle<'_>,
-        limits: (usize, usize),
+        long: usize,
+        short: usize,
     ) -> String {
         let hides_lower = style.folds && !step.is_of_lower_layer() && !step.is_disturbance();
-        let mut effects = self.phrases(step, StepStyle { folds: hides_lower, ..style }, limits);
+        let mut effects =
+            self.phrases(step, StepStyle { folds: hides_lower, ..style }, long, short);
         let first = step.first();
-        let age_ns = first.sent_at_ns.map_or(0, |at_ns| first.at_ns.saturating_sub(at_ns));
+        let age_ns = first.sent_at.map_or(0, |sent_at| first.at().since(sent_at).as_nanos());
         let input = effects.remove(0)
             + &match step.arrival {
                 Some(Arrival::Repeated) => " once more".to_owned(),
@@ -163,7 +165,7 @@ impl Narrator<'_, '_> {
             clauses.push(format_count(unshown as u64, "earlier note"));
         }
         for note in &notes[unshown..] {
-            clauses.push(printable_text(&formatting::abridged(note, limits.0.min(MAX_NOTE_CHARS))));
+            clauses.push(printable_text(&formatting::abridged(note, long.min(MAX_NOTE_CHARS))));
         }
         clauses.extend(effects);
         let armed =
@@ -196,7 +198,8 @@ impl Narrator<'_, '_> {
         &self,
         step: &TraceStep<'_>,
         style: StepStyle<'_>,
-        (long, short): (usize, usize),
+        long: usize,
+        short: usize,
     ) -> Vec<String> {
         let mut phrases = Vec::<Phrase>::new();
         let mut prefix = "";
@@ -223,7 +226,7 @@ impl Narrator<'_, '_> {
             let is_minor = short < long && !is_needed && !is_named && !is_first;
             let max_chars = if is_minor { short } else { long };
             let (mut words, end) =
-                self.phrase(line, &step.lines[index + 1..], (max_chars, style.is_brief));
+                self.phrase(line, &step.lines[index + 1..], max_chars, style.is_brief);
             if is_copy && !prefix.is_empty() {
                 "writes it again".clone_into(&mut words);
             }
@@ -260,7 +263,7 @@ impl Narrator<'_, '_> {
         round_times(&self.nodes.with_processes(&with_relative_times(&readable(text), line.clock)))
     }
 
-    fn value_of(&self, line: &TracedEvent, (max_chars, is_brief): (usize, bool)) -> String {
+    fn value_of(&self, line: &TracedEvent, max_chars: usize, is_brief: bool) -> String {
         if !is_brief {
             return abridged(line.value(), max_chars, &self.names);
         }
@@ -296,16 +299,17 @@ impl Narrator<'_, '_> {
         }
     }
 
-    /// Returns the words for a line, and separately their end. `later` has the further lines of its step. `length` has the most
-    /// characters of a value, and true for the brief style.
+    /// Returns the words for a line, and separately their end. `later` has the further lines of its step. `max_chars` limits
+    /// each value.
     fn phrase(
         &self,
         line: &TracedEvent,
         later: &[&TracedEvent],
-        length: (usize, bool),
+        max_chars: usize,
+        is_brief: bool,
     ) -> (String, String) {
-        let short = |text| abridged(text, length.0.max(SHORT_VALUE_CHARS), &self.names);
-        let value = self.value_of(line, length);
+        let short = |text| abridged(text, max_chars.max(SHORT_VALUE_CHARS), &self.names);
+        let value = self.value_of(line, max_chars, is_brief);
         let peer = self.peer(line);
         let phrase = match (line.kind, &line.detail) {
             (Kind::Sent | Kind::Notified, _) => {
@@ -313,7 +317,7 @@ impl Narrator<'_, '_> {
             }
             (Kind::Written, _) => {
                 let end =
-                    format!("{} {}", self.place(line), self.durability(line, later, length.1));
+                    format!("{} {}", self.place(line), self.durability(line, later, is_brief));
                 return (format!("writes {value}"), end.trim().to_owned());
             }
             (Kind::Forgotten, _) => {
@@ -322,7 +326,7 @@ impl Narrator<'_, '_> {
                 let lost = if write.kind == Kind::Forgotten {
                     self.nodes.nodes.translate(write.value())
                 } else {
-                    self.value_of(write, length)
+                    self.value_of(write, max_chars, is_brief)
                 };
                 return ("loses the unsynced write".into(), lost);
             }
@@ -338,7 +342,8 @@ impl Narrator<'_, '_> {
             (Kind::Replied, _) => {
                 let is_repeated =
                     later.iter().any(|it| it.kind == line.kind && it.value() == line.value());
-                let call = if is_repeated { client(line) } else { self.call(line, length) };
+                let call =
+                    if is_repeated { client(line) } else { self.call(line, max_chars, is_brief) };
                 return (format!("replies {value} to"), call);
             }
             _ if is_sync(&line) && value == "()" => "ends a sync".to_owned(),
@@ -403,7 +408,7 @@ impl Narrator<'_, '_> {
     }
 
     /// Describes the call to which a line replies, unless the same step has received it.
-    fn call(&self, reply: &TracedEvent, (max_chars, is_brief): (usize, bool)) -> String {
+    fn call(&self, reply: &TracedEvent, max_chars: usize, is_brief: bool) -> String {
         let Steps { all, calls, replies, .. } = self.steps;
         let call =
             reply.call().and_then(|id| calls.get(&id).filter(|it| replies.get(&id) != Some(it)));
@@ -411,7 +416,7 @@ impl Narrator<'_, '_> {
         format!(
             "{}'s {}, called at {}",
             client(reply),
-            self.value_of(call, (if is_brief { max_chars / 2 } else { MAX_VALUE_CHARS }, is_brief)),
+            self.value_of(call, if is_brief { max_chars / 2 } else { MAX_VALUE_CHARS }, is_brief),
             Span::nanos(call.at_ns)
         )
     }
@@ -430,6 +435,7 @@ impl Narrator<'_, '_> {
 pub(super) fn client(line: &TracedEvent) -> String {
     match line.call().map(Client::of) {
         Some(Client::OPERATOR) => "the operator".to_owned(),
+        Some(client) if client.is_of_script() => "the script".to_owned(),
         Some(Client(number)) => format!("client {number}"),
         None => "a client".to_owned(),
     }

@@ -12,7 +12,7 @@ use interregnum_sim::campaign::compare::{FailedRun, Measurements};
 use interregnum_sim::outcome::verdict::{Verdict, judge};
 use interregnum_sim::scenario::to_formatted_json;
 use interregnum_sim::system::{Recommendation, TimingFigure};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -85,10 +85,6 @@ pub struct ComparisonDetails {
 }
 
 impl ComparisonDetails {
-    fn of_doubts(doubts: &[String]) -> Self {
-        Self { doubts: doubts.to_vec(), ..Self::default() }
-    }
-
     /// Returns the time with service of a row, as `run` prints it: the mean of its runs.
     fn availability_ppm(&self, index: usize, row: &ComparisonRow) -> Option<u64> {
         match self.distributions.get(index) {
@@ -172,7 +168,7 @@ impl ComparisonDetails {
     /// Returns the comparison as JSON.
     #[must_use]
     pub fn json(&self, compared: &ComparisonResults) -> Value {
-        let mut json = comparison_json_with(compared, &self.doubts);
+        let mut json = comparison_json(compared, &self.doubts);
         for (index, (row, distributions)) in
             compared.rows.iter().zip(&self.distributions).enumerate()
         {
@@ -185,15 +181,11 @@ impl ComparisonDetails {
         json
     }
 
-    /// Returns the scenarios of failed runs, the results as JSON, and the page.
+    /// Returns the page. It links to the files of [`ComparisonResults::failures`].
     #[must_use]
-    pub fn files(&self, compared: &ComparisonResults) -> Vec<ReportFile> {
-        let json = self.json(compared);
+    pub fn page(&self, compared: &ComparisonResults) -> ReportFile {
         let page = crate::html::html_page("Comparison", &page_body(compared, self));
-        let mut files = Vec::from_iter(compared.failures().into_iter().map(|failure| failure.file));
-        files.push(ReportFile::new("compare.json", format!("{json:#}\n")));
-        files.push(ReportFile::new("index.html", page));
-        files
+        ReportFile::new("index.html", page)
     }
 }
 
@@ -211,7 +203,7 @@ impl ComparisonRow {
             format_number(sum.outages.len() as u64),
             per_answer(sum.messages),
             per_answer(sum.writes),
-            format_number(sum.failed),
+            format_number(sum.failed + sum.broken_limits),
         ]
     }
 
@@ -222,7 +214,7 @@ impl ComparisonRow {
             cells.push(measured.map_or_else(|| "–".to_owned(), format_rounded));
             cells.extend(formula.map(format_rounded));
         }
-        cells.push(format_number(self.sum.failed));
+        cells.push(format_number(self.sum.failed + self.sum.broken_limits));
         cells
     }
 
@@ -245,6 +237,7 @@ impl ComparisonRow {
             "messages": sum.messages,
             "disk_ops": sum.writes,
             "violations": sum.failed,
+            "broken_limits": sum.broken_limits,
             "spared": sum.spared,
             "figures_ns": self.figures.iter().map(figure_json).collect::<BTreeMap<_, _>>(),
         })
@@ -265,18 +258,12 @@ impl ComparisonResults {
     /// Returns true if no run of any system failed.
     #[must_use]
     pub fn is_passed(&self) -> bool {
-        self.rows.iter().all(|row| row.sum.failed == 0)
+        self.rows.iter().all(|row| row.sum.failed + row.sum.broken_limits == 0)
     }
 
     /// Returns the verdict: inconclusive if the comparison was interrupted or if there are doubts.
     #[must_use]
-    pub fn verdict(&self) -> Verdict {
-        self.verdict_with(&self.doubts())
-    }
-
-    /// Like [`Self::verdict`], with these doubts instead of [`Self::doubts`], which knows only the measurements.
-    #[must_use]
-    pub fn verdict_with(&self, doubts: &[String]) -> Verdict {
+    pub fn verdict(&self, doubts: &[String]) -> Verdict {
         if !self.is_passed() {
             Verdict::Failed
         } else if self.interrupted || !doubts.is_empty() {
@@ -398,27 +385,15 @@ impl ComparisonResults {
 
 const LEGEND: &str = "Served: the share of time without an outage. Outage: a time of {outage} or more in which \
                       clients waited and none was served. The start and the calm phase do not count. Sent, Writes: messages and disk \
-                      writes per answer. Failed: runs in which a property did not hold. The other columns ignore \
-                      these runs.";
-
-/// Formats the comparison for the terminal.
-#[must_use]
-pub fn comparison_text(style: TerminalStyle, compared: &ComparisonResults) -> String {
-    ComparisonDetails::default().text(style, compared)
-}
+                      writes per answer. Failed: runs that broke a limit or a property. The other columns ignore \
+                      those that broke a property.";
 
 /// Returns the comparison as JSON.
 #[must_use]
-pub fn comparison_json(compared: &ComparisonResults) -> Value {
-    comparison_json_with(compared, &compared.doubts())
-}
-
-/// Like [`comparison_json`], with these doubts.
-#[must_use]
-pub fn comparison_json_with(compared: &ComparisonResults, doubts: &[String]) -> Value {
+pub(crate) fn comparison_json(compared: &ComparisonResults, doubts: &[String]) -> Value {
     json!({
         "version": 1,
-        "verdict": compared.verdict_with(doubts).to_string(),
+        "verdict": compared.verdict(doubts).to_string(),
         "doubts": doubts,
         "interrupted": compared.interrupted,
         "rows": compared.rows.iter().map(ComparisonRow::json).collect::<Vec<_>>(),
@@ -438,19 +413,7 @@ fn failure_json(failure: &FailureReport) -> Value {
     json!({ "name": row, "seed": format!("{seed:#x}"), "why": why, "scenario": file.path })
 }
 
-/// Returns the files of the comparison: the scenarios of failed runs, the results as JSON, and the page.
-#[must_use]
-pub fn comparison_files(compared: &ComparisonResults) -> Vec<ReportFile> {
-    comparison_files_with(compared, &compared.doubts())
-}
-
-/// Like [`comparison_files`], with these doubts.
-#[must_use]
-pub fn comparison_files_with(compared: &ComparisonResults, doubts: &[String]) -> Vec<ReportFile> {
-    ComparisonDetails::of_doubts(doubts).files(compared)
-}
-
-fn page_body(compared: &ComparisonResults, details: &ComparisonDetails) -> Markup {
+fn page_body(compared: &ComparisonResults, details: &ComparisonDetails) -> Html {
     let (columns, rows) = compared.columns_and_cells(details);
     html! {
         main {
@@ -489,7 +452,7 @@ fn page_body(compared: &ComparisonResults, details: &ComparisonDetails) -> Marku
 }
 
 /// Lists the failed runs, each with the scenario that repeats it.
-fn failures_list(failures: &[FailureReport]) -> Markup {
+fn failures_list(failures: &[FailureReport]) -> Html {
     html! {
         @if !failures.is_empty() {
             h2 { "Failed runs" }
@@ -500,5 +463,3 @@ fn failures_list(failures: &[FailureReport]) -> Markup {
         }
     }
 }
-
-pub use crate::compat::compare::*;

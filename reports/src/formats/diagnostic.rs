@@ -57,11 +57,10 @@ fn draw_problems(
     let handler = GraphicalReportHandler::new_themed(theme)
         .with_width(usize::from(style.width))
         .with_links(false);
-    let source = String::from_utf8_lossy(file);
-    let source = source.strip_prefix('\u{feff}').unwrap_or(&source);
+    let (source, ..) = encoding_rs::UTF_8.decode(file);
     let mut text = String::new();
     for problem in problems {
-        let diagnostic = ProblemDiagnostic::new(path, source, problem, severity);
+        let diagnostic = ProblemDiagnostic::new(path, &source, problem, severity);
         // Writing to memory does not fail. If drawing fails nevertheless, the plain message is printed.
         if handler.render_report(&mut text, &diagnostic).is_err() {
             text.push_str(&format!("{path}:{}:{}: {problem:?}\n", problem.line, problem.column));
@@ -182,8 +181,6 @@ impl Diagnostic for ProblemDiagnostic<'_> {
         Some(Box::new(std::iter::once(LabeledSpan::new_with_span(Some(label), self.marked))))
     }
 }
-
-pub use crate::compat::diagnostic::*;
 
 #[cfg(test)]
 mod tests {

@@ -16,18 +16,11 @@ pub use crate::formats::report_file::ReportFile;
 
 /// Returns the files for the results of `run`. `index.html` comes last.
 ///
-/// # Errors
-/// Returns an error of the XML serializer.
-pub fn of_run(results: &CommandResults<'_>, version: &str) -> io::Result<Vec<ReportFile>> {
-    documents_since(results, None, version)
-}
-
-/// Like [`of_run`]. The page and the summary begin with the changes since a baseline.
+/// With a baseline, the page and the summary begin with the changes since then.
 ///
 /// # Errors
 /// Returns an error of the XML serializer.
-#[doc(hidden)]
-pub fn documents_since(
+pub fn of_run(
     results: &CommandResults<'_>,
     baseline: Option<&Baseline>,
     version: &str,
@@ -35,21 +28,13 @@ pub fn documents_since(
     of_scenarios(results, None, baseline, version)
 }
 
-/// Like [`of_campaign`], without the course of the campaign.
-///
-/// # Errors
-/// Returns an error of the XML serializer.
-#[deprecated = "call `of_campaign`, with `Course::default()` if the course is unknown"]
-pub fn of_fuzz(campaign: &CampaignResults, version: &str) -> io::Result<Vec<ReportFile>> {
-    of_campaign((campaign, &Course::default()), version)
-}
-
 /// Returns the files for a campaign. `index.html` comes last.
 ///
 /// # Errors
 /// Returns an error of the XML serializer.
 pub fn of_campaign(
-    (campaign, course): (&CampaignResults, &Course),
+    campaign: &CampaignResults,
+    course: &Course,
     version: &str,
 ) -> io::Result<Vec<ReportFile>> {
     of_scenarios(
@@ -96,19 +81,11 @@ pub fn of_audit(audit: &AuditResults) -> io::Result<Vec<ReportFile>> {
 }
 
 impl FindingFile {
-    /// Returns the files that explain the finding. Their folder is two levels below the report.
+    /// Returns the files that explain the finding. Their folder is two levels below the report. `finding.json` gets the field `explanation`.
     ///
     /// # Errors
     /// Returns an error of the JSON serializer.
-    pub fn documents(&self, version: &str) -> serde_json::Result<Vec<ReportFile>> {
-        self.explained_documents(None, version)
-    }
-
-    /// Like [`FindingFile::documents`]. `finding.json` gets the field `explanation`.
-    ///
-    /// # Errors
-    /// Returns an error of the JSON serializer.
-    pub fn explained_documents(
+    pub fn documents(
         &self,
         explanation: Option<&Explanation>,
         version: &str,
@@ -138,5 +115,3 @@ struct FindingDocument<'f> {
     #[serde(skip_serializing_if = "Option::is_none")]
     explanation: Option<&'f Explanation>,
 }
-
-pub use crate::compat::documents::*;

@@ -178,5 +178,3 @@ fn write_details(style: TerminalStyle, searched: &SearchedScenario, text: &mut S
     }
     text.push('\n');
 }
-
-pub use crate::compat::explore::*;

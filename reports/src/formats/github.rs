@@ -43,16 +43,9 @@ pub fn heading(command: &str, verdict: Option<Verdict>, has_error: bool) -> Stri
     format!("Interregnum {command}: {}", text(&verdict))
 }
 
-/// Returns the summary of a command's results, in at most `max_bytes` bytes.
+/// Returns the summary of a command's results, in at most `max_bytes` bytes. It begins with the changes since the baseline.
 #[must_use]
-pub fn summary(results: &CommandResults<'_>, version: &str, max_bytes: usize) -> String {
-    summary_since(results, None, version, max_bytes)
-}
-
-/// Like [`summary`], and begins with the changes since a baseline.
-#[must_use]
-#[doc(hidden)]
-pub fn summary_since(
+pub fn summary(
     results: &CommandResults<'_>,
     baseline: Option<&Baseline>,
     version: &str,
@@ -64,7 +57,8 @@ pub fn summary_since(
 /// Like [`summary`], for the results of a campaign.
 #[must_use]
 pub fn campaign_summary(
-    (campaign, course): (&CampaignResults, &Course),
+    campaign: &CampaignResults,
+    course: &Course,
     version: &str,
     max_bytes: usize,
 ) -> String {
@@ -87,7 +81,9 @@ pub(crate) fn summary_of(
     max_bytes: usize,
 ) -> String {
     let (command, overview) = match campaign {
-        Some(campaign) => ("fuzz", Overview::of_campaign(results, campaign, Path::new(""))),
+        Some((campaign, course)) => {
+            ("fuzz", Overview::of_campaign(results, campaign, course, Path::new("")))
+        }
         None => ("run", Overview::of(results, &|_| None)),
     };
     let totals = format!("{}{}; {}", overview.totals, overview.outage, overview.effort);
@@ -340,8 +336,6 @@ impl SummaryPage {
         self.text
     }
 }
-
-pub use crate::compat::github::*;
 
 #[cfg(test)]
 mod tests;

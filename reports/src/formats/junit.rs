@@ -16,7 +16,7 @@
 //!
 //! The properties of a suite have the mean and the worst value of each measure as numbers, such as `goodput.worst_ppm`.
 //!
-//! The document contains no real durations, because it must depend only on scenarios, seeds and version.
+//! All durations are zero, because the document must depend only on scenarios, seeds and version.
 
 use crate::audit::{AuditResults, AuditedBug};
 use crate::formatting::{self, format_count, printable};
@@ -31,6 +31,7 @@ use interregnum_sim::outcome::verdict::Verdict;
 use interregnum_sim::system::MeasureUnit;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use std::io;
+use std::time::Duration;
 
 /// Returns the document for the results of a command.
 ///
@@ -41,7 +42,7 @@ pub fn of_run(results: &CommandResults<'_>, version: &str) -> io::Result<String>
     report
         .add_test_suites(results.summaries.iter().map(|summary| scenario_suite(summary, version)));
     report.add_test_suites(command_problems(results.interrupted, results.error, results.doubts));
-    report.to_string().map_err(io::Error::other)
+    serialize(report)
 }
 
 /// Returns the document for an audit. Each system is a suite, with one case for each planted bug and one for its sound
@@ -77,6 +78,18 @@ pub fn of_audit(audit: &AuditResults) -> io::Result<String> {
     }
     report.add_test_suites(suites);
     report.add_test_suites(command_problems(audit.interrupted, audit.error.as_deref(), &[]));
+    serialize(report)
+}
+
+/// Returns the XML text. Every element gets a time, because some readers print `NaN` without one.
+fn serialize(mut report: Report) -> io::Result<String> {
+    report.set_time(Duration::ZERO);
+    for suite in &mut report.test_suites {
+        suite.set_time(Duration::ZERO);
+        for case in &mut suite.test_cases {
+            case.set_time(Duration::ZERO);
+        }
+    }
     report.to_string().map_err(io::Error::other)
 }
 
@@ -124,9 +137,11 @@ fn scenario_suite(summary: &ScenarioSummary, version: &str) -> TestSuite {
             MeasureUnit::Ppm => "_ppm",
             _ => "",
         };
-        for (figure, value) in [("mean", measure.mean()), ("worst", Some(measure.worst))] {
+        for (figure, value) in
+            [("mean", measure.mean_with_decimals()), ("worst", Some(measure.worst.to_string()))]
+        {
             let name = xml_text(&format!("{name}.{figure}{unit}"));
-            suite.add_properties(value.map(|value| (name, value.to_string())));
+            suite.add_properties(value.map(|value| (name, value)));
         }
     }
     let class_name = class_name(&path);
@@ -293,8 +308,6 @@ fn xml_text(text: &str) -> String {
     let is_char = |c: char| !matches!(c, '\u{fffe}' | '\u{ffff}');
     text.chars().map(printable).map(|c| if is_char(c) { c } else { '·' }).collect()
 }
-
-pub use crate::compat::junit::*;
 
 #[cfg(test)]
 mod tests;

@@ -43,9 +43,15 @@ fn describe(style: TerminalStyle, system: &dyn AnySystem, bugs: &[PlantedBug]) -
             let _ = writeln!(text, "       catches `{id}`: {defect}{more}");
         }
     }
-    let width = system.notation().iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0);
+    let width = system
+        .description()
+        .notation
+        .iter()
+        .map(|(name, _)| name.chars().count())
+        .max()
+        .unwrap_or(0);
     text.push_str(if width > 0 { "\n" } else { "" });
-    for (name, what) in system.notation() {
+    for (name, what) in system.description().notation {
         let _ = writeln!(text, "  {name:width$}  {what}");
     }
     text
@@ -87,7 +93,7 @@ impl ListedScenario {
     pub fn new(path: &str, scenario: &Scenario, hash: Fingerprint) -> Self {
         let mut kinds = BTreeMap::new();
         for fault in &scenario.faults {
-            *kinds.entry(fault.field_in_file()).or_default() += 1;
+            *kinds.entry(fault.field()).or_default() += 1;
         }
         Self {
             scenario: path.to_owned(),
@@ -244,8 +250,6 @@ pub fn check_document(files: &[CheckedFile]) -> serde_json::Result<String> {
     let document = CheckDocument { version: FORMAT_VERSION, command: "scenario check", files };
     Ok(serde_json::to_string_pretty(&document)? + "\n")
 }
-
-pub use crate::compat::listing::*;
 
 #[cfg(test)]
 mod tests {

@@ -10,6 +10,7 @@ pub mod documents;
 pub mod explore;
 pub mod export;
 pub mod github;
+mod highlight_bars;
 pub mod html;
 #[cfg(feature = "command")]
 pub mod junit;

@@ -108,8 +108,8 @@ fn shorten_scenario(scenario: &mut ScenarioInfo) {
         cut_text(text, MAX_SENTENCE_CHARS);
     }
     cut_text(&mut scenario.why, MAX_TEXT_CHARS);
-    if let Some(mutant) = &mut scenario.mutant {
-        cut_text(mutant, MAX_SENTENCE_CHARS);
+    if let Some(planted_bug) = &mut scenario.mutant {
+        cut_text(planted_bug, MAX_SENTENCE_CHARS);
     }
     scenario.notation.truncate(MAX_NOTATIONS);
     for (name, what) in &mut scenario.notation {

@@ -6,7 +6,7 @@
 use crate::terminal::{TerminalStyle, table};
 use interregnum_sim::registry::scenario_schema;
 use interregnum_sim::registry::{AnySystem, Registry};
-use interregnum_sim::scenario::{Fault, seams_with};
+use interregnum_sim::scenario::{ChaosKind, seams_with};
 use serde::Serialize;
 
 /// The version of the JSON document.
@@ -91,19 +91,25 @@ impl Vocabulary {
     pub fn of(registry: &Registry) -> Self {
         let schema = scenario_schema(registry);
         let fault_schemas = &schema["$defs"]["Fault"]["properties"];
-        let faults = Fault::KINDS.iter().map(|&kind| {
+        let faults = ChaosKind::ALL.iter().map(|kind| {
+            let kind = kind.field();
             let what = fault_schemas[kind]["description"].as_str().unwrap_or_default().to_owned();
             FaultEntry { kind, what }
         });
         let systems = registry.iter().map(|system: &dyn AnySystem| SystemWords {
             system: system.id(),
             targets: system.target_words(),
-            with_argument: system.targets_with_argument(),
-            processes: system.process_words(),
-            parts: system.parts(),
-            message_classes: system.message_classes(),
-            record_kinds: system.record_kinds(),
-            seams: seams_with(system.seams()),
+            with_argument: system.description().targets_with_argument,
+            processes: system
+                .target_words()
+                .iter()
+                .copied()
+                .filter(|word| system.description().means_processes(word))
+                .collect(),
+            parts: system.description().parts,
+            message_classes: system.description().message_classes,
+            record_kinds: system.description().record_kinds,
+            seams: seams_with(system.description().seams),
         });
         Self {
             version: FORMAT_VERSION,
@@ -143,20 +149,13 @@ impl Vocabulary {
         }
         text
     }
-
-    /// Formats the vocabulary as a JSON document.
-    ///
-    /// # Errors
-    /// Returns an error of the JSON serializer.
-    pub fn document(&self) -> serde_json::Result<String> {
-        Ok(serde_json::to_string_pretty(self)? + "\n")
-    }
 }
 
 /// Returns the forms of targets, with examples from the first system that has such words.
 fn target_forms(registry: &Registry) -> Vec<TargetForm> {
     let words = registry.iter().map(AnySystem::target_words).find(|words| !words.is_empty());
-    let parts = registry.iter().map(AnySystem::parts).find(|parts| parts.len() > 1);
+    let parts =
+        registry.iter().map(|system| system.description().parts).find(|parts| parts.len() > 1);
     let examples = [
         ("WORD", words.and_then(<[_]>::first)),
         ("OTHER", words.and_then(<[_]>::last)),

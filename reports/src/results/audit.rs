@@ -1,9 +1,8 @@
 //! Contains the results of `audit` as data. They are stored, and all reports are made from them.
 
 use crate::json::{CommandVerdict, FORMAT_VERSION};
-use crate::{KeptRun, ScenarioInfo, ShrunkScenario};
+use crate::{KeptRun, ScenarioInfo};
 use interregnum_sim::campaign::audit::{BugTrial, CatchResult};
-use interregnum_sim::campaign::recording::FailureRecording;
 use interregnum_sim::check::Finding;
 use interregnum_sim::check::{BugExemption, PlantedBug};
 use interregnum_sim::outcome::Outcome;
@@ -35,7 +34,7 @@ pub struct AuditedBug {
     pub failed: Option<KeptRun>,
     /// The command line that repeats the failing run, or the first run if none failed.
     pub replay: Option<String>,
-    /// The scenario file to which the failing run was shrunk.
+    /// The scenario file to which the failing run was reduced.
     pub reduced: Option<String>,
     /// The result of the sound twin: the same scenario without the bug.
     pub twin: Option<SoundTwin>,
@@ -119,7 +118,7 @@ impl From<&BugExemption> for ExemptBug {
 impl SoundTwin {
     /// Returns true if all seeds were run and held.
     #[must_use]
-    pub const fn is_sound(&self) -> bool {
+    pub(crate) const fn is_sound(&self) -> bool {
         self.failed.is_none() && self.undecided == 0 && !self.interrupted
     }
 
@@ -138,7 +137,7 @@ impl SoundTwin {
 
 /// Keeps a failing run without reasons, because the row of the planted bug explains the failure.
 fn to_kept_run(outcome: Outcome, replay: String) -> KeptRun {
-    let judgement = Judgement { verdict: Verdict::Failed, reasons: Vec::new() };
+    let judgement = Judgement::of(Verdict::Failed);
     KeptRun::new(outcome, judgement, replay)
 }
 
@@ -181,23 +180,9 @@ impl AuditedBug {
         }
     }
 
-    /// Adds the recorded steps of the most important failing run, and the scenario to which it was shrunk.
-    pub fn add_recording(
-        &mut self,
-        recording: Option<FailureRecording>,
-        shrunk: Option<ShrunkScenario>,
-    ) {
-        self.reduced = shrunk.as_ref().map(|shrunk| shrunk.file.clone());
-        let twin = self.twin.as_mut().and_then(|twin| twin.failed.as_mut());
-        if let Some(run) = twin.or(self.failed.as_mut()) {
-            run.recording = recording;
-            run.reduction = shrunk;
-        }
-    }
-
     /// Returns the result as one word, as it appears in the JSON document.
     #[must_use]
-    pub const fn result_id(&self) -> &'static str {
+    pub(crate) const fn result_id(&self) -> &'static str {
         match self.catch {
             None => "no_scenario",
             Some(CatchResult::Caught) => "caught",
@@ -240,7 +225,7 @@ impl AuditedBug {
 
     /// Returns the property that failed first, or `panic`.
     #[must_use]
-    pub fn caught_by(&self) -> Option<&str> {
+    pub(crate) fn caught_by(&self) -> Option<&str> {
         self.failed.as_ref().map(KeptRun::failure_name)
     }
 
@@ -252,7 +237,7 @@ impl AuditedBug {
 
     /// Returns the failing run of the sound twin.
     #[must_use]
-    pub fn failed_twin_run(&self) -> Option<&KeptRun> {
+    pub(crate) fn failed_twin_run(&self) -> Option<&KeptRun> {
         self.twin.as_ref()?.failed.as_ref()
     }
 
@@ -282,7 +267,7 @@ impl AuditResults {
 
     /// Returns the number of rows for each result. All results are listed, even those without rows.
     #[must_use]
-    pub fn result_counts(&self) -> BTreeMap<&'static str, u64> {
+    pub(crate) fn result_counts(&self) -> BTreeMap<&'static str, u64> {
         let result_ids = [
             "caught",
             "caught_by_other",
@@ -348,5 +333,3 @@ pub(crate) struct AuditDocument {
     error: Option<String>,
     verdict: CommandVerdict,
 }
-
-pub use crate::compat::audit::*;

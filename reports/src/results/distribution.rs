@@ -2,9 +2,8 @@
 
 use crate::formatting::{format_decimal, format_length, format_number, format_time, three_digits};
 use interregnum_core::Span;
-use interregnum_sim::internal::{
-    Definition, LONGEST_OUTAGE, LONGEST_WAIT, MEASURES, RunMeasures, Topic,
-};
+use interregnum_sim::measure::readings::RunMeasures;
+use interregnum_sim::measure::table::{Definition, LONGEST_OUTAGE, LONGEST_WAIT, MEASURES, Topic};
 use interregnum_sim::outcome::{Outcome, as_hex};
 use interregnum_sim::run::latency::Outage;
 use interregnum_sim::system::MeasureUnit;
@@ -26,7 +25,7 @@ impl Sample {
     /// Returns `None` for a run that has failed, because it ends at its failure.
     #[must_use]
     pub fn of(outcome: &Outcome) -> Option<Self> {
-        let measures = outcome.measures().filter(|_| !outcome.is_failed())?;
+        let measures = outcome.measures.clone().filter(|_| !outcome.is_failed())?;
         let outages = measures.outages_among(&outcome.latency.outages);
         Some(Self { seed: outcome.seed, measures, outages })
     }
@@ -50,6 +49,9 @@ pub(crate) struct Distribution {
     pub(crate) name: Option<String>,
     /// The title of the measure.
     pub(crate) title: String,
+    /// The revision of its definition.
+    #[serde(default)]
+    pub(crate) revision: u32,
     /// The unit of all values.
     pub(crate) unit: MeasureUnit,
     /// Each value, rounded down to three digits, with the number of times that it occurred. A share above 99 % has more digits. The lowest comes first.
@@ -69,10 +71,10 @@ pub(crate) struct Distribution {
     /// The number of runs in which an outage, a standstill or a time without a leader still lasted at the calm phase.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     open_runs: Option<u64>,
-    /// For the longest outage: the threshold below which a wait is no outage. If runs differ in it, this is the highest.
+    /// For the longest outage: the length from which each wait has counted as an outage. If runs differ in it, this is the highest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) shortest_outage_ns: Option<u64>,
-    /// For the longest wait: the number of runs whose clients called so rarely that outages have no values.
+    /// For the longest wait: the number of runs whose clients called so rarely that an outage may have passed unseen.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     runs_with_rare_calls: Option<u64>,
 }
@@ -162,7 +164,7 @@ impl Distributions {
         let mut notes = Vec::new();
         if let Some(count) = self.0.iter().find_map(|it| it.runs_with_rare_calls) {
             notes.push(format!(
-                "Outages were not measured{}, because the clients call too rarely; shorten their pause, or add clients.",
+                "An outage may have passed unseen{}, because the clients call too rarely, or wait for a stopped store of the test.",
                 in_runs(count)
             ));
         }
@@ -191,9 +193,12 @@ impl Distributions {
 
 impl Distribution {
     fn new(title: &str, unit: MeasureUnit, seed: u64, value: u64) -> Self {
+        let defining = if title == ALL_OUTAGES { LONGEST_OUTAGE.title } else { title };
+        let measure = MEASURES.iter().find(|measure| measure.title == defining);
         Self {
             name: None,
             title: title.to_owned(),
+            revision: measure.map_or(0, |measure| measure.revision),
             unit,
             values: Vec::new(),
             sum: Some(0),
@@ -224,6 +229,14 @@ impl Distribution {
         self.sum?.checked_div(self.count())
     }
 
+    /// Returns the mean as a number with up to three decimals, in the unit of the values.
+    #[cfg(feature = "command")]
+    pub(crate) fn mean_with_decimals(&self) -> Option<String> {
+        let thousandths = (u128::from(self.sum?) * 1_000).checked_div(self.count().into())?;
+        let text = format!("{}.{:03}", thousandths / 1_000, thousandths % 1_000);
+        Some(text.trim_end_matches('0').trim_end_matches('.').to_owned())
+    }
+
     pub(crate) fn describe_mean(&self) -> String {
         match self.sum {
             Some(sum) if self.is_lower_worse() => format_share(sum / self.count().max(1), 2),
@@ -239,7 +252,7 @@ impl Distribution {
     }
 
     pub(crate) fn is_lower_worse(&self) -> bool {
-        self.unit == MeasureUnit::Ppm
+        self.unit.is_lower_worse()
     }
 
     fn add(&mut self, seed: u64, value: u64) {
@@ -316,6 +329,7 @@ impl Distribution {
         match self.unit {
             MeasureUnit::Ns => format_length(value),
             MeasureUnit::Ppm => format_share(value, 1),
+            MeasureUnit::PerSecond => format!("{}/s", format_number(value)),
             _ => format_number(value),
         }
     }

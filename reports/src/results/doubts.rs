@@ -2,7 +2,7 @@
 
 use interregnum_sim::campaign::compare::Measurements;
 use interregnum_sim::outcome::as_hex;
-use interregnum_sim::outcome::verdict::{Judgement, Verdict};
+use interregnum_sim::outcome::verdict::{Doubt, Judgement, Verdict, VerdictTally};
 use interregnum_sim::scenario::{Members, Scenario};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -15,6 +15,8 @@ pub(crate) struct InconclusiveRun {
     #[schemars(with = "String")]
     pub(crate) seed: u64,
     pub(crate) reason: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) doubt: Option<Doubt>,
 }
 
 pub(crate) fn describe_inconclusive(
@@ -55,28 +57,33 @@ impl PlannedChanges {
 /// The inconclusive runs of one row of a comparison.
 #[derive(Clone, Debug, Default)]
 pub struct InconclusiveRuns {
+    /// The runs that have not failed.
+    tally: VerdictTally,
     count: u64,
     first: Option<InconclusiveRun>,
 }
 
 impl InconclusiveRuns {
-    /// Adds a run if it is inconclusive.
-    pub fn add(&mut self, seed: u64, Judgement { verdict, reasons }: &Judgement) {
-        if *verdict == Verdict::Inconclusive {
+    /// Adds a run.
+    pub fn add(&mut self, seed: u64, judgement: &Judgement) {
+        if judgement.verdict != Verdict::Failed {
+            self.tally.add(judgement);
+        }
+        if judgement.verdict == Verdict::Inconclusive {
             self.count += 1;
-            self.first.get_or_insert_with(|| InconclusiveRun { seed, reason: reasons.join("; ") });
+            if self.first.as_ref().is_none_or(|first| judgement.doubt > first.doubt) {
+                let reason = judgement.reasons.join("; ");
+                self.first = Some(InconclusiveRun { seed, reason, doubt: judgement.doubt });
+            }
         }
     }
 
-    /// Returns the reason if the row is inconclusive. As in a campaign, half of the runs may be, unless the row is meant
-    /// to measure a listed change.
+    /// Returns the reason if the row is inconclusive.
     #[must_use]
     pub fn doubt(&self, scenario: &Scenario, sum: &Measurements) -> Option<String> {
-        let changes = PlannedChanges::of(scenario);
-        let tolerated = if changes.is_some_and(|it| it.required > 0) { 0 } else { sum.runs / 2 };
-        if self.count > tolerated {
+        if self.count > 0 && self.tally.verdict() != Verdict::Passed {
             return Some(describe_inconclusive(self.count, sum.runs, self.first.as_ref()));
         }
-        changes?.doubt(sum.run_totals().runs, &sum.counts)
+        PlannedChanges::of(scenario)?.doubt(sum.run_totals().runs, &sum.counts)
     }
 }

@@ -27,8 +27,10 @@ pub use merge::merge_campaign;
 
 /// The highest number of seeds that are stored for one finding. The first ones are kept.
 pub const MAX_SEEDS: usize = 5;
-/// The highest number of findings that are shrunk and get a page. Further ones are listed in a file.
+/// The highest number of findings that are reduced and get a page. Further ones are listed in a file.
 pub const MAX_FINDINGS: usize = 100;
+/// The most missing shards that a doubt names.
+const MAX_NAMED_SHARDS: usize = 20;
 
 /// The results of a campaign, which may still be running.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -39,6 +41,9 @@ pub struct CampaignResults {
     #[serde(with = "as_text")]
     #[schemars(with = "String")]
     pub campaign: Fingerprint,
+    /// The name that `--campaign` has given to the campaign.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
     /// The first seed.
     #[serde(with = "as_hex")]
     #[schemars(with = "String")]
@@ -70,6 +75,9 @@ pub struct CampaignResults {
     pub scenarios: Vec<ScenarioSummary>,
     /// The number of `scenarios` that are findings of earlier campaigns. They are the last ones in the list.
     pub known: usize,
+    /// The stored findings that these runs have not shown.
+    #[serde(default)]
+    pub account: Account,
     /// True if `report` made these results from the shards of a campaign. Only such results name missing shards.
     #[serde(default)]
     pub merged: bool,
@@ -85,6 +93,24 @@ pub struct CampaignResults {
     pub planned: Option<u64>,
     /// An error of the simulator itself.
     pub error: Option<String>,
+}
+
+/// The stored findings that a campaign has not shown, apart from those that are set aside.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Account {
+    /// The folders of the findings whose scenarios have all passed their retries.
+    pub fixed: BTreeSet<String>,
+    /// The other findings. With any of them, the campaign does not pass.
+    pub open: BTreeSet<OpenFinding>,
+}
+
+/// A stored finding that may still be there.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+pub struct OpenFinding {
+    /// The folder of the finding, or a file or folder with several findings.
+    pub path: String,
+    /// The reason why the runs do not show that it is gone.
+    pub reason: String,
 }
 
 /// A bug that a campaign found.
@@ -142,7 +168,7 @@ pub enum Smallest {
         faults: usize,
         /// The number of faults in the original run.
         planned: usize,
-        /// The number of runs that were shrunk. This scenario is the smallest result.
+        /// The number of runs that were reduced. This scenario is the smallest result.
         tried: usize,
         /// True if the search ended because its budget was spent, so that a smaller scenario may exist.
         gave_up: bool,
@@ -214,38 +240,15 @@ impl CampaignResults {
         Some(index)
     }
 
-    /// Removes an earlier finding whose scenario file can no longer be read. `number` is that of the scenario. The
-    /// findings of this campaign that it showed remain. `verified` stays the same, because it does not count retries.
-    pub fn remove_known_scenario(&mut self, number: usize) {
-        self.known -= 1;
-        self.runs -= self.scenarios.remove(number).runs;
-        for finding in &mut self.findings {
-            finding.seeds.retain(|run| run.scenario != number);
-            for run in finding.seeds.iter_mut().filter(|run| run.scenario > number) {
-                run.scenario -= 1;
-            }
-        }
-    }
-
     /// Returns the findings of earlier campaigns that were tried again.
     pub fn known_findings(&self) -> impl Iterator<Item = &ScenarioSummary> {
         self.scenarios.iter().skip(self.scenarios.len().saturating_sub(self.known))
     }
 
-    /// Returns the findings of earlier campaigns whose retries have all passed.
-    pub fn fixed_findings(&self) -> impl Iterator<Item = &ScenarioSummary> {
-        let is_found = |path: &str| {
-            self.findings.iter().any(|finding| is_in_finding_folder(path, &finding.id))
-        };
-        self.known_findings().filter(move |summary| {
-            summary.runs > 0 && summary.passed == summary.runs && !is_found(&summary.case.path)
-        })
-    }
-
-    /// Returns true if an earlier campaign found the bug with this name.
+    /// Returns true if a run has failed.
     #[must_use]
-    pub fn is_known(&self, id: &str) -> bool {
-        self.known_findings().any(|summary| is_in_finding_folder(&summary.case.path, id))
+    pub fn has_failed(&self) -> bool {
+        self.scenarios.iter().any(|summary| summary.failed > 0)
     }
 
     /// Lists the seeds that have run in each scenario, if the campaign has several shards. Call it before a report is made.
@@ -265,13 +268,22 @@ impl CampaignResults {
         }
     }
 
-    /// Returns the shards that are missing in a report on a campaign.
-    #[must_use]
-    pub fn missing_parts(&self) -> Vec<Shard> {
-        let part_count = self.shards.first().map_or(1, |shard| shard.of);
-        let all = (0..part_count).map(|index| Shard { index, of: part_count });
-        let is_report = self.merged || self.shards.len() > 1;
-        all.filter(|shard| is_report && !self.shards.contains(shard)).collect()
+    /// Names the first shards that are missing in a report on a campaign.
+    fn describe_missing_shards(&self) -> Option<String> {
+        let of = self.shards.first()?.of;
+        let present = BTreeSet::from_iter(self.shards.iter().map(|shard| shard.index));
+        let count = (of as usize).saturating_sub(present.len());
+        if count == 0 || !self.merged && present.len() == 1 {
+            return None;
+        }
+        let mut names = Vec::new();
+        for index in (0..of).filter(|index| !present.contains(index)).take(MAX_NAMED_SHARDS) {
+            names.push(Shard { index, of }.to_string());
+        }
+        if count > names.len() {
+            names.push(format!("and {} more", format_number((count - names.len()) as u64)));
+        }
+        Some(format!("missing shards: {}", names.join(", ")))
     }
 
     /// Records that the campaign ended early because of `why`.
@@ -314,11 +326,11 @@ impl CampaignResults {
                 format_count(proof.runs, "run")
             )
         });
-        let missing: Vec<_> = self.missing_parts().iter().map(ToString::to_string).collect();
-        let missing =
-            (!missing.is_empty()).then(|| format!("missing shards: {}", missing.join(", ")));
+        let missing = self.describe_missing_shards();
         let given = self.scenarios.iter().take(self.scenarios.len().saturating_sub(self.known));
-        let open = self.known_findings().filter_map(describe_open_finding);
+        let open = self.account.open.iter().map(|OpenFinding { path, reason }| {
+            format!("{path} is still open: {reason}; if it no longer matters, remove it")
+        });
         let undecided = given.filter_map(describe_undecided).chain(open);
         unproven.chain(missing).chain(undecided).chain(self.stopped.iter().cloned()).collect()
     }
@@ -326,7 +338,7 @@ impl CampaignResults {
     /// Describes the runs with findings that have no page, and names the file that lists them. `out` is the campaign's
     /// folder.
     #[must_use]
-    pub fn describe_further_findings(&self, out: &Path) -> Option<String> {
+    pub(crate) fn describe_further_findings(&self, out: &Path) -> Option<String> {
         let runs = (self.further > 0).then(|| format_count(self.further, "more run"))?;
         Some(match &self.further_file {
             None => format!("{runs} showed further findings"),
@@ -340,7 +352,7 @@ impl CampaignResults {
 
     /// Describes the result of planting bugs, one sentence for each system. Systems whose planted bugs were not found
     /// are listed by [`Self::doubts`] instead.
-    pub fn describe_planted_bugs(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn describe_planted_bugs(&self) -> impl Iterator<Item = String> {
         self.proofs.iter().filter_map(|DetectionProof { system, bugs, runs, found }| match found {
             Some(caught) => {
                 let path = self.scenarios.get(caught.scenario).map_or("", |summary| &summary.case.path);
@@ -389,30 +401,11 @@ impl CampaignResults {
         self.command_results(&self.doubts()).verdict()
     }
 
-    /// Returns the results as a JSON document.
+    /// Returns the results as a JSON document. It has the events of the scenarios with random faults if their indices are known.
     ///
     /// # Errors
     /// Returns an error of the JSON serializer.
-    pub fn document(&self) -> serde_json::Result<String> {
-        self.document_with_chaos(None)
-    }
-
-    /// Like [`Self::document`], and adds the events of the scenarios with random faults if their indices are known.
-    ///
-    /// # Errors
-    /// Returns an error of the JSON serializer.
-    pub fn document_with_chaos(
-        &self,
-        chaos_scenarios: Option<&[usize]>,
-    ) -> serde_json::Result<String> {
-        self.document_with_course(chaos_scenarios, None)
-    }
-
-    /// Like [`Self::document_with_chaos`], and adds the field `course`.
-    ///
-    /// # Errors
-    /// Returns an error of the JSON serializer.
-    pub fn document_with_course(
+    pub fn document(
         &self,
         chaos_scenarios: Option<&[usize]>,
         course: Option<&Course>,
@@ -444,11 +437,6 @@ impl CampaignResults {
     }
 }
 
-/// Returns true if a scenario file is in the folder of the finding `id`.
-fn is_in_finding_folder(path: &str, id: &str) -> bool {
-    Path::new(path).parent().is_some_and(|folder| folder.ends_with(id))
-}
-
 /// The JSON document for a campaign.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct CampaignDocument<'f> {
@@ -470,35 +458,27 @@ pub(crate) struct CampaignDocument<'f> {
     results: &'f CampaignResults,
 }
 
-/// Returns the reason if most runs of a scenario were inconclusive, or if they prove too little together.
+/// Returns the reason if too many runs of a scenario were inconclusive, or if they prove too little together.
 fn describe_undecided(summary: &ScenarioSummary) -> Option<String> {
     let ScenarioSummary { inconclusive, runs, .. } = *summary;
-    let why = match inconclusive > runs / 2 {
+    let why = match summary.has_too_many_inconclusive() {
         true => describe_inconclusive(inconclusive, runs, summary.first_inconclusive.as_ref()),
         false => summary.doubt()?,
     };
     Some(format!("{}: {why}", summary.case.path))
 }
 
-/// Returns the reason if the retries of an earlier finding show neither that it is fixed nor that it still fails.
-fn describe_open_finding(summary: &ScenarioSummary) -> Option<String> {
-    let ScenarioSummary { inconclusive, runs, .. } = *summary;
-    let first = summary.first_inconclusive.as_ref();
-    // The other seeds may never have shown the finding.
-    let is_own_seed = first.is_some_and(|run| run.seed == summary.seeds.first);
-    if summary.failed > 0 || !is_own_seed && inconclusive <= runs / 2 {
-        return None;
+impl ScenarioSummary {
+    /// Returns the reason if these retries of a finding, of which none has failed, do not show that it is gone.
+    #[must_use]
+    pub fn describe_undecided_retries(&self) -> Option<String> {
+        let first = self.first_inconclusive.as_ref();
+        // The other seeds may never have shown the finding.
+        let is_own_seed = first.is_some_and(|run| run.seed == self.seeds.first);
+        (is_own_seed || self.inconclusive > self.runs / 2)
+            .then(|| describe_inconclusive(self.inconclusive, self.runs, first))
     }
-    let path = &summary.case.path;
-    let id = Path::new(path).parent().and_then(Path::file_name).unwrap_or_default().display();
-    let why = describe_inconclusive(inconclusive, runs, first);
-    Some(format!(
-        "{path}: this earlier finding is still open: {why}; to keep it without retries, add \
-         `--set-aside {id}`"
-    ))
 }
-
-pub use crate::compat::fuzz::*;
 
 #[cfg(test)]
 mod tests {
@@ -512,6 +492,8 @@ mod tests {
         CampaignResults {
             of: "1.0.0".to_owned(),
             campaign: Fingerprint(0),
+            name: None,
+            account: Account::default(),
             first: 0,
             shards: shards.to_vec(),
             runs: 1,

@@ -189,5 +189,3 @@ impl StoredRunResults {
         CommandResults { summaries, interrupted: self.interrupted, error, doubts: &[] }
     }
 }
-
-pub use crate::compat::json::*;

@@ -1,6 +1,7 @@
 //! The results of commands, as plain data that is stored as JSON.
 
 pub mod audit;
+pub mod caveats;
 pub(crate) mod distribution;
 pub mod doubts;
 pub mod fuzz;

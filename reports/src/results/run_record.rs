@@ -3,7 +3,7 @@
 use crate::formatting;
 use interregnum_core::Fingerprint;
 use interregnum_sim::check::PropertyKind;
-use interregnum_sim::internal::RunMeasures;
+use interregnum_sim::measure::readings::RunMeasures;
 use interregnum_sim::outcome::verdict::{Judgement, Verdict};
 use interregnum_sim::outcome::{
     Caveat, FaultCount, ListedFault, Observed, Outcome, PropertyOutcome, Violation, as_text,
@@ -161,7 +161,7 @@ impl Serialize for RunRecord<'_> {
             scripted: &outcome.scripted,
             idle_faults: &outcome.idle_faults,
             counts: &outcome.counts,
-            measures: outcome.measures().filter(|_| !outcome.is_failed()),
+            measures: outcome.measures.clone().filter(|_| !outcome.is_failed()),
             drawn: NamedValues(&outcome.drawn),
             violation: outcome.violation.as_ref(),
             caveats: &outcome.caveats,

@@ -20,8 +20,6 @@ pub enum StoredResults {
 struct DocumentHead {
     version: u32,
     command: String,
-    /// The version of the program that wrote the results.
-    of: Option<String>,
 }
 
 /// Reads stored results. `open` is called twice, because the file is read twice.
@@ -33,31 +31,17 @@ pub fn read<R: Read>(open: impl Fn() -> io::Result<R>) -> Result<StoredResults, 
     if head.version != FORMAT_VERSION {
         let version = head.version;
         return Err(format!(
-            "results in format {version}, but this version reads format {FORMAT_VERSION}: use the version that wrote \
-             them"
+            "results in format {version}, but this version reads format {FORMAT_VERSION}: use a newer version"
         ));
     }
-    let results = match head.command.as_str() {
+    match head.command.as_str() {
         "run" => parse(&open).map(StoredResults::Run),
         "audit" => parse(&open).map(StoredResults::Audit),
         other => Err(format!(
             "results of `{}`, but reports can be made only for `run` and `audit`",
             other.escape_debug()
         )),
-    };
-    results.map_err(|error| explain_missing_field(&head, error))
-}
-
-/// Explains a missing field. The file is not damaged, but another version wrote it, because new fields do not change
-/// the format's version.
-fn explain_missing_field(head: &DocumentHead, error: String) -> String {
-    let Some(field) = error.strip_prefix("missing field ") else { return error };
-    let field = field.split([' ', ';']).next().unwrap_or_default();
-    let version =
-        head.of.as_deref().map_or(String::new(), |version| format!(", {}", version.escape_debug()));
-    format!(
-        "written by another version{version}: the field {field} is missing; use the version that wrote them"
-    )
+    }
 }
 
 fn parse<R: Read, T: DeserializeOwned>(open: impl Fn() -> io::Result<R>) -> Result<T, String> {
@@ -78,8 +62,6 @@ fn parse<R: Read, T: DeserializeOwned>(open: impl Fn() -> io::Result<R>) -> Resu
 pub fn decode<T: DeserializeOwned>(reader: &mut dyn Read) -> serde_json::Result<T> {
     serde_json::from_reader(BufReader::new(reader))
 }
-
-pub use crate::compat::stored::*;
 
 #[cfg(test)]
 mod tests {
@@ -108,8 +90,8 @@ mod tests {
         let text = String::from_utf8(bytes).unwrap();
         let Ok(StoredResults::Run(results)) = read_text(&text) else { panic!("{text}") };
         assert_eq!(results.scenarios, summaries);
-        let first = documents::of_run(&command_results, "9.9.9").unwrap();
-        let again = documents::of_run(&results.command_results(), &results.of).unwrap();
+        let first = documents::of_run(&command_results, None, "9.9.9").unwrap();
+        let again = documents::of_run(&results.command_results(), None, &results.of).unwrap();
         assert_eq!(first, again);
         // Of twelve recorded runs, three are shown on the first page, and the others on pages of their own.
         let pages = first.iter().filter(|file| file.path.starts_with("runs/")).count();
@@ -138,13 +120,10 @@ mod tests {
             (r#"{"version": 1}"#, "missing field `command`"),
             (r#"{"version": 7, "command": "run"}"#, "format 7, but this version reads format 1"),
             (r#"{"version": 1, "command": "x\u001b"}"#, "results of `x\\u{1b}`, but reports can"),
-            (
-                r#"{"version": 1, "command": "run"}"#,
-                "written by another version: the field `of` is missing; use the version that wrote them",
-            ),
+            (r#"{"version": 1, "command": "run"}"#, "missing field `of`"),
             (
                 r#"{"version": 1, "command": "audit", "of": "0.1\n", "mutants": []}"#,
-                "written by another version, 0.1\\n: the field `exempt` is missing; use the version that wrote them",
+                "missing field `exempt`",
             ),
             (r#"{"version": 1, "command": "run", "of": "9""#, "line 1 column 42; expected a file"),
         ] {

@@ -1,19 +1,22 @@
 //! Sums up all runs of one scenario in a limited amount of memory.
 
+use super::caveats::CaveatSums;
 use crate::doubts::{InconclusiveRun, PlannedChanges};
 use crate::explanation::{Explanation, NodeNames};
-use crate::failure::Investigation;
+use crate::failure::InvestigatedFailure;
 use crate::results::distribution::Distributions;
 use crate::story::Story;
 use crate::{KeptRun, RunRecord, ScenarioInfo, format_count};
 use interregnum_sim::campaign::Seeds;
-use interregnum_sim::check::{Finding, PropertyKind};
+use interregnum_sim::campaign::investigation::Examination;
+use interregnum_sim::check::Finding;
 use interregnum_sim::outcome::verdict::{Verdict, VerdictTally};
 use interregnum_sim::outcome::{FaultCount, Observed, Outcome, PropertyOutcome, as_hex};
 use interregnum_sim::run::latency::Latency;
 use interregnum_sim::scenario::{ChaosKind, Scenario};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use sums::{add_counts, add_property};
 
@@ -71,7 +74,7 @@ pub struct ScenarioSummary {
     /// The sums of the runs' counts, by name. Of a count whose name begins with `max_`, this is the greatest.
     pub counts: BTreeMap<String, u64>,
     /// The reasons why the findings cover less than usual.
-    pub caveats: BTreeMap<String, CaveatSum>,
+    pub caveats: CaveatSums,
     /// The first runs that did not pass. Failed ones come before inconclusive ones.
     pub kept: Vec<KeptRun>,
     /// The first run that passed.
@@ -87,7 +90,7 @@ pub struct ScenarioSummary {
     /// The probes that the system lists for this scenario and for no earlier one.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) probes: BTreeSet<String>,
-    /// The first inconclusive run of a campaign, which keeps no runs.
+    /// The first run with the most serious doubt in a campaign, which keeps no runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) first_inconclusive: Option<InconclusiveRun>,
     /// The changes of members that the scenario asks for.
@@ -100,7 +103,7 @@ pub struct ScenarioSummary {
     tally: VerdictTally,
     /// True if the runs had real processes, so that their times are real.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    live: bool,
+    pub(crate) live: bool,
     /// True if each `sometimes` assertion must be true in one of the runs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     requires_sometimes: bool,
@@ -128,15 +131,6 @@ pub struct ScenarioSummary {
     /// For each kind of fault, the ids of the properties that were exercised in a run in which it had an effect.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     exercised_under: BTreeMap<String, BTreeSet<String>>,
-}
-
-/// The number of runs with a certain caveat.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct CaveatSum {
-    /// The number of runs.
-    pub runs: u64,
-    /// The earliest virtual time at which the caveat applied.
-    pub first_ns: u64,
 }
 
 /// The results of one property in all runs.
@@ -198,7 +192,7 @@ impl ScenarioSummary {
             properties: Vec::new(),
             faults: BTreeMap::new(),
             counts: BTreeMap::new(),
-            caveats: BTreeMap::new(),
+            caveats: CaveatSums::default(),
             kept: Vec::new(),
             example: None,
             lines: Vec::new(),
@@ -238,13 +232,6 @@ impl ScenarioSummary {
     #[must_use]
     pub fn requiring_sometimes(self, requires_sometimes: bool) -> Self {
         Self { requires_sometimes, ..self }
-    }
-
-    /// Lets reports use these names in place of the numbers of nodes.
-    #[must_use]
-    #[deprecated = "only the command `interregnum` knows the names of nodes, and it sets them itself"]
-    pub fn with_node_names(self, node_names: NodeNames) -> Self {
-        Self { node_names, ..self }
     }
 
     /// Marks the runs as those of real processes.
@@ -325,7 +312,7 @@ impl ScenarioSummary {
 
     /// Describes the seeds, and how many of them were run if that is not all.
     #[must_use]
-    pub fn describe_seeds(&self) -> String {
+    pub(crate) fn describe_seeds(&self) -> String {
         if let Some(parts) = &self.seeds_of_parts {
             part_seeds::describe(self.seeds, parts)
         } else if self.is_complete() {
@@ -340,13 +327,13 @@ impl ScenarioSummary {
     /// Returns the number of runs that neither passed nor failed. The sum saturates, because a stored file may contain
     /// any numbers.
     #[must_use]
-    pub const fn undecided(&self) -> u64 {
+    pub(crate) const fn undecided(&self) -> u64 {
         self.inconclusive.saturating_add(self.silent)
     }
 
     /// Returns true if the scenario expects a failure.
     #[must_use]
-    pub const fn expects_failure(&self) -> bool {
+    pub(crate) const fn expects_failure(&self) -> bool {
         self.tally.expects_failure()
     }
 
@@ -358,20 +345,20 @@ impl ScenarioSummary {
 
     /// Returns true if the planted bug was caught, as the scenario expects. The verdict is then `Passed`.
     #[must_use]
-    pub fn is_bug_caught(&self) -> bool {
+    pub(crate) fn is_bug_caught(&self) -> bool {
         self.expects_planted_bug() && self.verdict() == Some(Verdict::Passed)
     }
 
     /// Returns how many of the `passed` runs caught a planted bug: all of them or none.
     #[must_use]
-    pub const fn caught(&self) -> u64 {
+    pub(crate) const fn caught(&self) -> u64 {
         if self.expects_planted_bug() { self.passed } else { 0 }
     }
 
     /// Adds a run.
     pub fn add_run(&mut self, record: &RunRecord<'_>) {
         let RunRecord { outcome, judgement, .. } = *record;
-        self.tally.add(outcome, judgement);
+        self.tally.add(judgement);
         self.add_to_sums(record);
         if self.lines.len() < MAX_LINES {
             let Outcome { seed, virtual_ns, events, .. } = *outcome;
@@ -390,14 +377,20 @@ impl ScenarioSummary {
         }
     }
 
-    /// Adds a run of a campaign, which keeps only sums. A few inconclusive runs do not affect the verdict, but if all
-    /// runs are inconclusive, so is the verdict.
-    pub fn add_campaign_run(&mut self, record: &RunRecord<'_>) {
-        if record.judgement.verdict != Verdict::Inconclusive {
-            self.tally.add(record.outcome, record.judgement);
-        } else if self.first_inconclusive.is_none() {
+    /// Adds a run of a campaign, which keeps only sums. A campaign that lacks an expected failure is inconclusive.
+    pub(crate) fn add_campaign_run(&mut self, record: &RunRecord<'_>) {
+        if !self.expects_failure() || record.judgement.verdict != Verdict::Inconclusive {
+            self.tally.add(record.judgement);
+        }
+        let is_worse =
+            self.first_inconclusive.as_ref().is_none_or(|it| record.judgement.doubt > it.doubt);
+        if record.judgement.verdict == Verdict::Inconclusive && is_worse {
             let reason = record.judgement.reasons.first().cloned().unwrap_or_default();
-            self.first_inconclusive = Some(InconclusiveRun { seed: record.outcome.seed, reason });
+            self.first_inconclusive = Some(InconclusiveRun {
+                seed: record.outcome.seed,
+                reason,
+                doubt: record.judgement.doubt,
+            });
         }
         self.add_to_sums(record);
         self.seeds.count = self.runs;
@@ -447,17 +440,11 @@ impl ScenarioSummary {
             }
         }
         add_counts(&mut self.counts, &outcome.counts);
-        // The reasons of the verdict name the faults without an effect.
-        for caveat in outcome.caveats.iter().filter(|caveat| caveat.idle_fault().is_none()) {
-            let empty = CaveatSum { runs: 0, first_ns: caveat.at_ns };
-            let sum = self.caveats.entry(caveat.what.clone()).or_insert(empty);
-            sum.runs += 1;
-            sum.first_ns = caveat.at_ns.min(sum.first_ns);
-        }
+        self.caveats.add(outcome);
     }
 
     /// Adds the sums of another summary of the same scenario.
-    pub fn merge(&mut self, other: &Self) {
+    pub(crate) fn merge(&mut self, other: &Self) {
         for (sum, added) in [
             (&mut self.runs, other.runs),
             (&mut self.passed, other.passed),
@@ -483,19 +470,15 @@ impl ScenarioSummary {
         for (kind, ids) in &other.exercised_under {
             self.exercised_under.entry(kind.clone()).or_default().extend(ids.iter().cloned());
         }
-        for (what, added) in &other.caveats {
-            let sum = self.caveats.entry(what.clone()).or_insert(CaveatSum { runs: 0, ..*added });
-            sum.runs += added.runs;
-            sum.first_ns = sum.first_ns.min(added.first_ns);
-        }
+        self.caveats.merge(&other.caveats);
         for property in &other.properties {
             add_property(&mut self.properties, property.clone());
         }
         self.findings.extend(other.findings.iter().cloned());
         let inconclusive =
             self.first_inconclusive.take().into_iter().chain(other.first_inconclusive.clone());
-        self.first_inconclusive =
-            inconclusive.min_by_key(|run| run.seed.wrapping_sub(self.seeds.first));
+        self.first_inconclusive = inconclusive
+            .min_by_key(|run| (Reverse(run.doubt), run.seed.wrapping_sub(self.seeds.first)));
     }
 
     /// Keeps the run if it is one of the first that did not pass, ordered from the worst verdict, or the first that
@@ -516,7 +499,12 @@ impl ScenarioSummary {
         if self.is_silent(record) && !self.kept.is_empty() {
             return;
         }
-        let index = self.kept.partition_point(|run| run.judgement.verdict >= verdict);
+        // Failed runs keep the order of their seeds. Among the others, the most serious doubt comes first.
+        let index = self.kept.partition_point(|run| match (run.judgement.verdict, verdict) {
+            (Verdict::Failed, _) => true,
+            (_, Verdict::Failed) => false,
+            _ => run.judgement.doubt >= record.judgement.doubt,
+        });
         if index < MAX_KEPT {
             self.kept.insert(index, to_kept_run());
             self.kept.truncate(MAX_KEPT);
@@ -531,7 +519,7 @@ impl ScenarioSummary {
     }
 
     /// Returns the runs to explain: those that did not pass, or the first run that shows the expected failure.
-    pub fn runs_to_explain(&self) -> impl Iterator<Item = &KeptRun> {
+    pub(crate) fn runs_to_explain(&self) -> impl Iterator<Item = &KeptRun> {
         let expected_failure = self.example.iter().filter(|run| run.outcome.violation.is_some());
         let has_passed = self.verdict() == Some(Verdict::Passed);
         let not_passed: &[KeptRun] = if has_passed { &[] } else { &self.kept };
@@ -569,10 +557,11 @@ impl ScenarioSummary {
         }
     }
 
-    /// Explains the [runs to record](Self::runs_to_record).
-    pub fn investigate(&mut self, investigation: &Investigation<'_>) {
-        let failures = self.runs_to_record().into_iter().map(|run| investigation.investigate(run));
-        self.explanations = failures.map(|failure| failure.explanation).collect();
+    /// Explains the [runs to record](Self::runs_to_record). `examine` makes the runs that one of them needs.
+    pub fn explain_runs<'i>(&mut self, examine: impl Fn(&KeptRun) -> Examination<'i>) {
+        let runs = self.runs_to_record().into_iter();
+        self.explanations =
+            runs.map(|run| InvestigatedFailure::new(examine(run), run).explanation).collect();
     }
 
     /// Adds the explanations of kept runs.
@@ -601,33 +590,37 @@ impl ScenarioSummary {
     /// Returns false only for a kind of fault that is known to be beyond the system's claims.
     pub(crate) fn claims_to_survive(&self, kind: &str) -> bool {
         let Some(conditions) = &self.conditions else { return true };
-        let Some(kind) = ChaosKind::ALL.iter().find(|known| known.field() == kind) else {
+        let Some(kind) = ChaosKind::GENERAL.iter().find(|known| known.field() == kind) else {
             return true;
         };
         conditions.tolerated.iter().any(|name| name == kind.name())
     }
 
-    /// Returns the properties of one kind.
-    pub fn properties_of_kind(&self, kind: PropertyKind) -> impl Iterator<Item = &PropertySum> {
-        self.properties.iter().filter(move |sum| sum.total.kind == kind)
+    /// Describes the caveats, one sentence each.
+    pub(crate) fn caveat_lines(&self) -> Vec<String> {
+        self.with_doubt(&self.caveats.lines(self.runs))
     }
 
-    /// Describes the caveats, one sentence each.
-    pub fn caveat_lines(&self) -> impl Iterator<Item = String> {
-        let of_runs = self.caveats.iter().map(|(what, CaveatSum { runs, first_ns })| {
-            let what = self.node_names.translate(what);
-            let first = crate::formatting::format_time(*first_ns);
-            if self.runs == 1 && *first_ns == 0 {
-                what
-            } else if self.runs == 1 {
-                format!("at {first} {what}")
-            } else if *first_ns == 0 {
-                format!("in {runs} of {} runs: {what}", self.runs)
-            } else {
-                format!("in {runs} of {} runs, from {first} at the earliest: {what}", self.runs)
-            }
-        });
-        self.doubt().into_iter().chain(of_runs)
+    /// Like [`Self::caveat_lines`], but a range that has passed gets at most two.
+    pub(crate) fn brief_caveat_lines(&self) -> Vec<String> {
+        if self.runs == 1 || self.verdict() != Some(Verdict::Passed) {
+            return self.caveat_lines();
+        }
+        self.with_doubt(&self.caveats.brief_lines(self.runs, "`--verbose` names them"))
+    }
+
+    fn with_doubt(&self, lines: &[String]) -> Vec<String> {
+        self.doubt()
+            .into_iter()
+            .chain(lines.iter().map(|line| self.node_names.translate(line)))
+            .collect()
+    }
+
+    /// Returns true if too many runs of a campaign were inconclusive. Those of version 0.1.6 and earlier are in no tally.
+    pub(crate) fn has_too_many_inconclusive(&self) -> bool {
+        let untallied = self.runs.saturating_sub(self.silent).saturating_sub(self.tally.runs());
+        untallied > self.runs / 2
+            || self.inconclusive > 0 && self.tally.verdict() == Verdict::Inconclusive
     }
 }
 

@@ -140,12 +140,12 @@ pub(crate) struct Change<'t> {
 /// Returns the differences between two states. The order of sets and maps is none.
 pub(crate) fn changes<'t>(old: &'t str, new: &'t str) -> Vec<Change<'t>> {
     let mut found = Vec::new();
-    Change::default().compare_keyed((items(old), items(new)), true, 0, &mut found);
+    Change::default().compare_keyed(items(old), items(new), true, 0, &mut found);
     found
 }
 
 impl<'t> Change<'t> {
-    fn child(&self, key: &str, is_field: bool, (old, new): (&'t str, &'t str)) -> Self {
+    fn child(&self, key: &str, is_field: bool, old: &'t str, new: &'t str) -> Self {
         let dot = if self.path.is_empty() || key.is_empty() { "" } else { "." };
         let (path, field) = match is_field || key.is_empty() {
             true => ([&self.path, dot, key].concat(), [&self.field, dot, key].concat()),
@@ -168,14 +168,15 @@ impl<'t> Change<'t> {
             return found.push(self);
         };
         if head != new_head {
-            found.push(self.child("", true, (head.trim(), new_head.trim())));
+            found.push(self.child("", true, head.trim(), new_head.trim()));
         }
         // The name of a type says nothing here. The words before a bracket in a system's own description do.
         let label = if head.starts_with(char::is_uppercase) { "" } else { head.trim_end() };
-        let parent = self.child(label, true, ("", ""));
+        let parent = self.child(label, true, "", "");
         if bracket == b'{' {
             return parent.compare_keyed(
-                (old, new),
+                old,
+                new,
                 head.starts_with(char::is_uppercase),
                 depth,
                 found,
@@ -190,24 +191,24 @@ impl<'t> Change<'t> {
             && new.starts_with(&old[shift..])
         {
             let removed = old.drain(..shift).enumerate();
-            found
-                .extend(removed.map(|(at, item)| parent.child(&at.to_string(), false, (item, ""))));
+            found.extend(removed.map(|(at, item)| parent.child(&at.to_string(), false, item, "")));
         }
         let equal_start = old.iter().zip(&new).take_while(|(old, new)| old == new).count();
         while old.len().min(new.len()) > equal_start && old.last() == new.last() {
             old.pop().and(new.pop());
         }
         for index in equal_start..old.len().max(new.len()) {
-            let sides = [&old, &new].map(|side| side.get(index).copied().unwrap_or(""));
+            let [old, new] = [&old, &new].map(|side| side.get(index).copied().unwrap_or(""));
             let key = if is_wrapper { String::new() } else { index.to_string() };
-            parent.child(&key, bracket == b'(', sides.into()).compare(depth + 1, found);
+            parent.child(&key, bracket == b'(', old, new).compare(depth + 1, found);
         }
     }
 
     /// Compares the fields of a struct, the clauses of a description, or the items of a map or set.
     fn compare_keyed(
         &self,
-        (old, new): (Vec<&'t str>, Vec<&'t str>),
+        old: Vec<&'t str>,
+        new: Vec<&'t str>,
         has_fields: bool,
         depth: u32,
         found: &mut Vec<Self>,
@@ -242,8 +243,8 @@ impl<'t> Change<'t> {
                 pairs[place].1[side] = value;
             }
         }
-        for (key, sides) in pairs {
-            self.child(key, has_fields, sides.into()).compare(depth + 1, found);
+        for (key, [old, new]) in pairs {
+            self.child(key, has_fields, old, new).compare(depth + 1, found);
         }
     }
 

@@ -7,12 +7,11 @@ use interregnum_sim::scenario::{ChaosKind, Fault, Ratio};
 pub(super) const SEARCHED_FAULTS: usize = 64;
 
 pub(crate) fn stops_processes(traced: &TracedFault) -> bool {
-    traced.fault.command_name().is_none()
-        && traced.fault.chaos_kind().is_some_and(ChaosKind::stops_processes)
+    traced.fault.chaos_kind().is_some_and(ChaosKind::stops_processes)
 }
 
 pub(crate) fn ends_processes(traced: &TracedFault) -> bool {
-    stops_processes(traced) && traced.fault.chaos_kind() != Some(ChaosKind::Pause)
+    stops_processes(traced) && !traced.fault.is(ChaosKind::Pause)
 }
 
 /// Returns true for damage that is done at once.
@@ -21,16 +20,18 @@ pub(super) fn is_instant(traced: &TracedFault) -> bool {
     damages && traced.fault.lasts.is_none() && !ends_processes(traced)
 }
 
+/// Returns true if the fault stops nodes or cuts links, or hits every one of its chances.
 pub(crate) fn is_harsh(traced: &TracedFault) -> bool {
-    let fault = &traced.fault;
-    let loses_all = fault.loss.as_ref().is_some_and(|loss| loss.ratio == Ratio::ONE);
-    let disconnects = fault.chaos_kind().is_some_and(ChaosKind::disconnects_nodes);
-    stops_processes(traced) || disconnects || loses_all
+    match traced.fault.chaos_kind() {
+        None | Some(ChaosKind::OldReplies | ChaosKind::WithheldReplies) => false,
+        Some(kind) if kind == ChaosKind::Loss || kind.is_special() => {
+            traced.fault.kind.ratio().is_none_or(|ratio| ratio == Ratio::ONE)
+        }
+        Some(kind) => kind.disconnects_nodes(),
+    }
 }
 
 /// Returns true if the changes of processes tell all that a fault does.
 pub(super) fn only_stops(fault: &Fault) -> bool {
     matches!(fault.chaos_kind(), Some(ChaosKind::Crash | ChaosKind::Pause | ChaosKind::PowerLoss))
-        && !fault.is_sigterm()
-        && fault.command_name().is_none()
 }

@@ -25,8 +25,8 @@ pub(crate) mod words;
 use crate::formatting::format_time;
 use interregnum_core::{NodeId, NodeSet};
 use interregnum_sim::check::RoleLane;
-use interregnum_sim::internal::Chronicle;
 use interregnum_sim::outcome::{Outcome, as_hex};
+use interregnum_sim::record::chronicle::Chronicle;
 use node_names::{Names, NodeNames};
 use scene::{LinkChange, NodeStates};
 use schemars::JsonSchema;
@@ -71,6 +71,7 @@ pub(crate) struct Story {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) parts: Vec<String>,
     /// The leaders, if the run has no lanes.
+    #[serde(default, deserialize_with = "crate::migration::read_leaders")]
     pub(crate) leaders: Option<RoleLane>,
 }
 
@@ -270,10 +271,7 @@ impl Story {
         let lanes = outcome.lanes.iter().chain(&self.leaders).filter(|lane| lane.has_leaders());
         let terms = lanes.flat_map(|lane| &lane.terms);
         let held = terms.filter(|term| scene::is_held_at(term, at_ns.saturating_sub(1)));
-        held.filter_map(|term| term.node())
-            .filter(|it| *it < NodeSet::CAPACITY)
-            .map(NodeId)
-            .collect()
+        held.filter_map(|term| term.node).filter(|it| *it < NodeSet::CAPACITY).map(NodeId).collect()
     }
 
     /// Marks the moment in which the planted bug acts, and adds it if the story lacks it.

@@ -6,8 +6,8 @@
 use super::values::tokens;
 use interregnum_core::{NodeId, ProcessId};
 use interregnum_sim::cluster::event::EventKind;
-use interregnum_sim::outcome::stored_text::{node_number, part_number, with_node_names};
 use interregnum_sim::outcome::{Outcome, TraceLine, Violation};
+use interregnum_sim::outcome::{node_number, part_number, with_node_names};
 use interregnum_sim::system::NodeKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -42,7 +42,7 @@ impl NodeNames {
 
     /// Returns the name of a process such as `n2`, or else the argument.
     #[must_use]
-    pub fn of_process<'n>(&'n self, process: &'n str) -> &'n str {
+    pub(crate) fn of_process<'n>(&'n self, process: &'n str) -> &'n str {
         self.0.get(process).map_or(process, String::as_str)
     }
 

@@ -5,8 +5,9 @@ use super::node_names::NodeNames;
 use super::scene::{Condition, NodeStates};
 use interregnum_core::{NodeId, NodeSet, ProcessId};
 use interregnum_sim::cluster::event::CrashCause;
-use interregnum_sim::internal::{Chronicle, Entry};
+use interregnum_sim::record::chronicle::{Chronicle, Entry};
 use interregnum_sim::record::traced::TracedFault;
+use interregnum_sim::scenario::ChaosKind;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What happens to a process, unless the system itself does it.
@@ -166,7 +167,7 @@ pub(super) fn follow<'c>(
         }
         let Some(kind) = kind else { continue };
         let first_of_now = changes.partition_point(|change| change.at_ns < at_ns);
-        let fault = fault_of(&chronicle.faults, (at_ns, node), kind);
+        let fault = fault_of(&chronicle.faults, at_ns, node, kind);
         let number = |fault: Option<&TracedFault>| fault.map(|traced| traced.number);
         let is_same = |it: &ProcessChange<'_>| it.kind == kind && number(it.fault) == number(fault);
         let known = (first_of_now..changes.len()).rfind(|index| is_same(&changes[*index]));
@@ -198,14 +199,15 @@ pub(super) fn follow<'c>(
 
 fn fault_of(
     faults: &[TracedFault],
-    (at_ns, node): (u64, NodeId),
+    at_ns: u64,
+    node: NodeId,
     kind: ChangeKind,
 ) -> Option<&TracedFault> {
     let count = faults.partition_point(|traced| traced.at_ns <= at_ns);
     faults[..count].iter().rev().take(SEARCHED_FAULTS).find(|traced| {
         let fits = match kind {
             ChangeKind::Crash | ChangeKind::PowerLoss => ends_processes(traced),
-            ChangeKind::Pause => traced.fault.pause.is_some(),
+            ChangeKind::Pause => traced.fault.is(ChaosKind::Pause),
             _ => false,
         };
         let is_active = traced.ended_at_ns.is_none_or(|ended_ns| ended_ns >= at_ns);

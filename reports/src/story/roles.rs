@@ -7,10 +7,11 @@ use super::whole_run::{Causes, MIN_OUTAGE_NS};
 use super::words::{Words, end_ns};
 use crate::formatting::format_length;
 use interregnum_core::{NodeId, NodeSet};
+use interregnum_sim::check::lane::vacancies;
 use interregnum_sim::check::{HolderTerm, RoleLane};
 use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::internal::{Chronicle, vacancies};
 use interregnum_sim::outcome::Observed;
+use interregnum_sim::record::chronicle::Chronicle;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -18,13 +19,13 @@ use std::ops::Range;
 const MIN_GAP_NS: u64 = 10_000_000;
 
 fn nodes_of(term: &HolderTerm) -> NodeSet {
-    term.node().map(NodeId).into_iter().collect()
+    term.node.map(NodeId).into_iter().collect()
 }
 
 fn offer_of<'c>(lane: &RoleLane, term: &HolderTerm, at_ns: u64, what: String) -> Offer<'c> {
     Offer {
         nodes: nodes_of(term),
-        names: names_in(&lane.name).chain(names_in(&term.who)).collect(),
+        names: names_in(&lane.name).chain(names_in(&term.full_name())).collect(),
         pattern: lane.name.clone(),
         ..Offer::new(at_ns, MomentKind::Role, what)
     }
@@ -33,7 +34,8 @@ fn offer_of<'c>(lane: &RoleLane, term: &HolderTerm, at_ns: u64, what: String) ->
 /// Returns a moment for the beginning of each term, and for the end of a leader's term. `told` has the moments of the system.
 pub(super) fn offers<'c>(
     words: Words<'_>,
-    (lanes, chronicle): (&[&RoleLane], &Chronicle),
+    lanes: &[&RoleLane],
+    chronicle: &Chronicle,
     causes: &Causes<'_, '_>,
     told: &[Offer<'_>],
 ) -> Vec<Offer<'c>> {

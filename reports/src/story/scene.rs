@@ -5,8 +5,8 @@ use super::fault_kinds::is_instant;
 use super::words::calm_began_ns;
 use interregnum_core::{NodeId, NodeSet};
 use interregnum_sim::check::{HolderTerm, RoleLane};
-use interregnum_sim::internal::{Chronicle, Entry};
 use interregnum_sim::outcome::Outcome;
+use interregnum_sim::record::chronicle::{Chronicle, Entry};
 use interregnum_sim::record::traced::TracedFault;
 use interregnum_sim::scenario::ChaosKind;
 use schemars::JsonSchema;
@@ -103,8 +103,7 @@ fn latest<T>(changes: &[(u64, T)], at_ns: u64) -> Option<&T> {
 
 /// Returns the lanes in which the role has moved to another node first.
 pub(crate) fn moved_first<'l>(lanes: &[&'l RoleLane]) -> Vec<&'l RoleLane> {
-    let stays =
-        |lane: &&RoleLane| lane.terms.windows(2).all(|pair| pair[0].node() == pair[1].node());
+    let stays = |lane: &&RoleLane| lane.terms.windows(2).all(|pair| pair[0].node == pair[1].node);
     let mut lanes = lanes.to_vec();
     lanes.sort_by_key(stays);
     lanes
@@ -120,7 +119,7 @@ pub(super) fn most_eventful(
 ) -> Vec<NodeStates> {
     let mut successors = NodeSet::EMPTY;
     for pair in lanes.iter().flat_map(|lane| lane.terms.windows(2)) {
-        if let Some(node) = pair[1].node().filter(|node| pair[0].node() != Some(*node)) {
+        if let Some(node) = pair[1].node.filter(|node| pair[0].node != Some(*node)) {
             successors.insert(NodeId(node));
         }
     }
@@ -128,7 +127,7 @@ pub(super) fn most_eventful(
     let stopped_count = rest.iter().filter(|history| !history.conditions.is_empty()).count();
     let mut chosen = Vec::from_iter(rest.drain(..stopped_count.min(MAX_STOPPED_NODES)));
     let terms = lanes.iter().flat_map(|lane| &lane.terms);
-    let holders = NodeSet::from_iter(terms.filter_map(HolderTerm::node).map(NodeId));
+    let holders = NodeSet::from_iter(terms.filter_map(|term| term.node).map(NodeId));
     rest.sort_by_key(|history| {
         [successors, holders].map(|nodes| !nodes.contains(NodeId(history.node)))
     });
@@ -210,7 +209,7 @@ impl Story {
         let has_descriptions = self.nodes.iter().any(|history| !history.descriptions.is_empty());
         let mut roles = Vec::new();
         for lane in self.lanes(outcome) {
-            let is_held = |term: &HolderTerm| is_held_at(term, at_ns) && term.node() == Some(node);
+            let is_held = |term: &HolderTerm| is_held_at(term, at_ns) && term.node == Some(node);
             if (lane.has_leaders() || !has_descriptions) && lane.terms.iter().any(is_held) {
                 roles.push(&*lane.name);
             }
@@ -263,7 +262,7 @@ mod tests {
     #[test]
     fn an_idle_node_does_not_hide_the_holder_of_a_role() {
         let mut lane = RoleLane::new("rank 0", "worked");
-        lane.begin("n15".to_owned(), TrueTime::ZERO);
+        lane.begin(NodeId(15), TrueTime::ZERO);
         assert_eq!(shown_after_crash_of_n14(&[&lane], &[])[..3], [14, 15, 0]);
     }
 }

@@ -11,10 +11,12 @@ use super::{MomentKind, debug_tree, roles};
 use crate::formatting::{abridged, format_length};
 use interregnum_core::{NodeSet, Span};
 use interregnum_sim::check::RoleLane;
-use interregnum_sim::internal::{Chronicle, Entry};
+use interregnum_sim::cluster::QueueKind;
+use interregnum_sim::record::chronicle::{Chronicle, Entry};
 use interregnum_sim::record::traced::TracedFault;
+use interregnum_sim::run::describe_queue;
 use interregnum_sim::run::latency::Outage;
-use interregnum_sim::scenario::{Duration, Fault};
+use interregnum_sim::scenario::{ChaosKind, Duration, Fault};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most characters of a moment, and of a fact in one.
@@ -38,7 +40,7 @@ impl Causes<'_, '_> {
     /// Returns true if this cause keeps one of these nodes paused at this time.
     pub(super) fn is_pause_at(&self, index: usize, at_ns: u64, nodes: NodeSet) -> bool {
         let offer = &self.0[index];
-        offer.fault.is_some_and(|traced| traced.fault.pause.is_some())
+        offer.fault.is_some_and(|traced| traced.fault.is(ChaosKind::Pause))
             && offer.moment.until_ns.is_none_or(|until_ns| at_ns < until_ns)
             && !offer.nodes.intersection(nodes).is_empty()
     }
@@ -69,7 +71,7 @@ pub(super) fn other_faults<'c>(words: Words<'_>, chronicle: &'c Chronicle) -> Ve
     let mut told = Vec::from_iter(&chronicle.faults);
     told.retain(|TracedFault { fault, change, has_effect, at_ns, .. }| {
         // The picture shows a cut link even if no message takes it.
-        let is_visible = *has_effect || fault.partition.is_some();
+        let is_visible = *has_effect || fault.is(ChaosKind::Partition);
         change.is_some() || is_visible && !only_stops(fault) && *at_ns < calm_ns
     });
     told
@@ -95,7 +97,7 @@ pub(super) fn offers<'c>(
     }
     let causes = Causes(&offers);
     let mut consequences = told_offers(words, chronicle, &causes);
-    consequences.extend(roles::offers(words, (lanes, chronicle), &causes, &consequences));
+    consequences.extend(roles::offers(words, lanes, chronicle, &causes, &consequences));
     consequences.extend(line_offers(words, chronicle, &causes));
     consequences.extend(outage_offers(words, &causes));
     consequences.retain(|offer| offer.moment.at_ns <= end_ns);
@@ -206,6 +208,14 @@ fn told_offers<'c>(
     for (at_ns, entry) in &chronicle.entries {
         if let Entry::Told(text) = entry {
             add(*at_ns, MomentKind::System, String::new(), &readable(text));
+        } else if let Entry::QueueGrows { node, kind, filler, wait } = *entry {
+            let text = describe_queue(node, kind, filler, &format_length(wait.as_nanos()));
+            add(*at_ns, MomentKind::System, String::new(), &text);
+        } else if let Entry::QueueDrained { node, kind, longest_wait } = *entry {
+            let place = if kind == QueueKind::Links { "at the links of" } else { "of" };
+            let wait = format_length(longest_wait.as_nanos());
+            let text = format!("the queue {place} {node} has drained, after waits of up to {wait}");
+            add(*at_ns, MomentKind::System, String::new(), &text);
         } else if let Entry::Claim(process, fact) = entry
             && let Some(kind) = tokens(fact).next()
             && last_claims.insert(process, kind) != Some(kind)

@@ -8,12 +8,12 @@ use super::{Moment, Repeats};
 use crate::formatting::{format_count, format_length, format_number, format_time, three_digits};
 use interregnum_core::{NodeId, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{HighlightKind, HolderTerm, RoleLane};
-use interregnum_sim::internal::LinkEnds;
+use interregnum_sim::cluster::link_ends::LinkEnds;
 use interregnum_sim::outcome::Outcome;
 use interregnum_sim::record::traced::{Cut, TracedFault};
 use interregnum_sim::run::latency::Outage;
 use interregnum_sim::scenario::{
-    Fault, FaultKind, NamedKind, Ratio, SeamSide, SocketFault, Target,
+    ChaosKind, Fault, FaultKind, Ratio, SeamSide, SocketFault, Target,
 };
 
 /// If the calm phase heals more nodes, the others are listed.
@@ -95,11 +95,11 @@ impl Words<'_> {
             Some(SocketFault::NoDescriptors) => {
                 format!("`accept` runs out of descriptors on {hit}")
             }
-            _ if fault.is_sigterm() => format!("SIGTERM on {hit}"),
-            _ if fault.named_kind() == Some(NamedKind::UnknownName) => {
+            _ if fault.is(ChaosKind::SignalTerm) => format!("SIGTERM on {hit}"),
+            _ if fault.is(ChaosKind::UnknownName) => {
                 format!("the host names of {hit} are unknown during stops")
             }
-            _ if fault.named_kind() == Some(NamedKind::ReadsOnly) => {
+            _ if fault.is(ChaosKind::ReadsOnly) => {
                 let hits_all = fault.targets().iter().all(|target| **target == Target::All);
                 format!("no writes come from {}", if hits_all { "any client" } else { &hit })
             }
@@ -138,36 +138,35 @@ impl Words<'_> {
     /// Returns the fields of a fault that its kind and its nodes do not tell, each after a comma.
     fn details(self, fault: &Fault) -> String {
         use FaultKind::*;
-        let Some(kind) = fault.fault_kind() else { return String::new() };
+        let kind = &fault.kind;
         let longer = |extra: Span| format!("{} longer on average", time(extra.as_nanos()));
         let of_records = |records: &String| format!("in the records `{records}`");
-        let (strength, ratio) = match kind {
-            Loss(share) | Duplication(share) => (None, share.ratio),
-            Delay(slow) => (Some(longer(slow.extra.mean.0)), Ratio::ONE),
-            Hold(held) => (Some(longer(held.extra.mean.0)), held.ratio),
-            SlowDisk(slow) => (Some(longer(slow.extra.mean.0)), Ratio::ONE),
-            Slow(slow) => (Some(format!("{} times as long", slow.times)), Ratio::ONE),
-            ClockRate(rate) => (Some(clock_rate(rate.ppm.into())), Ratio::ONE),
+        let strength = match kind {
+            Delay(slow) => Some(longer(slow.extra.mean.0)),
+            Hold(held) => Some(longer(held.extra.mean.0)),
+            SlowDisk(slow) => Some(longer(slow.extra.mean.0)),
+            Slow(slow) => Some(format!("{} times as long", slow.times)),
+            Throttle(links) => Some(format!("{}/s", links.bandwidth)),
+            ClockRate(rate) => Some(clock_rate(rate.ppm.into())),
             ClockStep(step) => {
                 let direction = if step.offset_ns() < 0 { "back" } else { "forward" };
-                let length = format_length(step.offset_ns().unsigned_abs());
-                (Some(format!("{direction} by {length}")), Ratio::ONE)
+                Some(format!("{direction} by {}", format_length(step.offset_ns().unsigned_abs())))
             }
-            Pause(pause) if pause.clock_stops => (Some("and the clock stops".into()), Ratio::ONE),
+            Pause(pause) if pause.clock_stops => Some("and the clock stops".into()),
             DiskError(errors) => {
-                (errors.only.map(|only| format!("only in a {only:?}").to_lowercase()), errors.ratio)
+                errors.only.map(|only| format!("only in a {only:?}").to_lowercase())
             }
-            TornWrite(torn) => (torn.records.as_ref().map(of_records), torn.ratio),
-            Rot(damage) | BadSector(damage) => {
-                (damage.records.as_ref().map(of_records), damage.ratio)
-            }
+            TornWrite(torn) => torn.records.as_ref().map(of_records),
+            Rot(damage) | BadSector(damage) => damage.records.as_ref().map(of_records),
             LostWrite(disks) | MisdirectedWrite(disks) | StaleRead(disks) => {
-                (disks.records.as_ref().map(of_records), disks.ratio)
+                disks.records.as_ref().map(of_records)
             }
-            _ => (None, Ratio::ONE),
+            _ => None,
         };
         let mut details = Vec::from_iter(strength);
-        details.extend(fault.per_message.map(|cost| format!("{cost} for each message")));
+        if let Slow(slow) = kind {
+            details.extend(slow.per_message.map(|cost| format!("{cost} for each message")));
+        }
         let users = match kind {
             DiskError(errors) => errors.from.as_ref(),
             SlowDisk(slow) => slow.from.as_ref(),
@@ -180,16 +179,15 @@ impl Words<'_> {
             details.extend(files.path.map(|path| format!("in the files `{path}`")));
             details.extend(files.once.then(|| "once".to_owned()));
         }
+        let peer = kind.peer().filter(|peer| **peer != Target::All);
+        details.extend(peer.and_then(|it| self.target(it)).map(|it| format!("only with {it}")));
         if let Some(only) = kind.message_filter() {
-            let peer = only.peer.as_ref().filter(|peer| **peer != Target::All);
-            let peer = peer.and_then(|peer| self.target(peer));
-            details.extend(peer.map(|peer| format!("only with {peer}")));
-            let class = only.class.as_ref().filter(|_| fault.named_kind().is_none());
+            let class = only.class.as_ref();
             details.extend(class.map(|class| format!("only for messages of the class `{class}`")));
-            let links = only.links.filter(|_| fault.named_kind().is_none());
-            details.extend(links.map(|it| format!("only on links of {it:?}").to_lowercase()));
+            details.extend(only.links.map(|it| format!("only on links of {it:?}").to_lowercase()));
         }
-        details.extend((ratio != Ratio::ONE).then(|| format!("in {ratio} of the cases")));
+        let ratio = kind.ratio().filter(|ratio| *ratio != Ratio::ONE);
+        details.extend(ratio.map(|ratio| format!("in {ratio} of the cases")));
         let effects = kind.after_effects().map(|count| format_count(count.into(), "effect"));
         details.extend(effects.map(|effects| format!("after {effects} of a step")));
         if let Some(when) = &fault.when {
@@ -266,7 +264,7 @@ impl Words<'_> {
     }
 
     pub(super) fn holder(self, term: &HolderTerm) -> String {
-        self.names.in_clause(term.holder_and_detail().0)
+        self.names.in_clause(&term.who)
     }
 
     pub(super) fn term(self, lane: &RoleLane, term: &HolderTerm, verb: &str) -> String {
@@ -277,7 +275,7 @@ impl Words<'_> {
             name if name.contains(' ') => format!(" {name}"),
             name => format!(" as {name}"),
         };
-        let detail = term.holder_and_detail().1.map(|detail| format!(" in {detail}"));
+        let detail = term.detail.as_ref().map(|detail| format!(" in {detail}"));
         format!("{} {verb}{role}{}", self.holder(term), detail.unwrap_or_default())
     }
 }
@@ -314,7 +312,7 @@ pub(super) fn outages(series: &[Outage]) -> String {
 /// Sums up a run whose story is not whole. The numbers are its measures.
 #[cfg(feature = "command")]
 pub(crate) fn totals(story: &super::Story, outcome: &Outcome) -> String {
-    let measures = outcome.measures().unwrap_or_default();
+    let measures = outcome.measures.clone().unwrap_or_default();
     let value = |name: &str| measures.get(name).map_or(0, |reading| reading.value);
     let mut totals = Vec::new();
     if story.fault_count > 0 {

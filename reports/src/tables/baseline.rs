@@ -9,6 +9,7 @@ use crate::formatting::{format_count, format_number};
 use crate::results::distribution::Distribution;
 use crate::{PropertySum, ScenarioSummary};
 use interregnum_sim::outcome::verdict::Verdict;
+use interregnum_sim::scenario::Scenario;
 use std::collections::BTreeSet;
 use std::path::{Component, Path};
 
@@ -63,6 +64,8 @@ impl Baseline {
         }
         for pair in &pairs {
             section.rows.extend(pair.other_verdict());
+            section.rows.extend(pair.more_failures());
+            section.rows.extend(pair.newly_broken_limits());
             section.rows.extend(pair.worse_measures());
         }
         section.rows.extend(unexercised(earlier, all, &pairs));
@@ -94,7 +97,7 @@ impl Baseline {
         section.notes.extend(named("Not in the baseline", &added));
         let with_spread = pairs.iter().filter(|pair| pair.shows_spread());
         let new_measures = BTreeSet::from_iter(with_spread.flat_map(|pair| pair.new_measures()));
-        let label = "Not compared, because the baseline lacks these measures";
+        let label = "Not compared, because the baseline lacks these measures, or has other definitions of them";
         section.notes.extend(super::listed(Tone::Doubtful, label, new_measures.into_iter()));
         let with_spread = pairs.iter().filter(|pair| pair.shows_spread());
         let lost = BTreeSet::from_iter(with_spread.flat_map(|pair| pair.lost_measures()));
@@ -111,7 +114,7 @@ impl Baseline {
 }
 
 /// Finds a scenario in the baseline by its file and its system. A file that has moved is found by its title, if no other has
-/// that title.
+/// that title. Without a title, it is found by its content.
 fn counterpart<'s>(
     now: &ScenarioSummary,
     earlier: &'s [ScenarioSummary],
@@ -120,6 +123,12 @@ fn counterpart<'s>(
     let has_system = |before: &ScenarioSummary| before.case.system == now.case.system;
     if let Some(same) = earlier.iter().find(|it| is_same_file(it, now) && has_system(it)) {
         return Some(same);
+    }
+    let is_moved = |it: &&ScenarioSummary| {
+        it.case.hash == now.case.hash && all.iter().all(|other| !is_same_file(it, other))
+    };
+    if now.case.title == Scenario::default_title(&now.case.system) {
+        return earlier.iter().find(is_moved);
     }
     let has_title = |it: &&ScenarioSummary| it.case.title == now.case.title && has_system(it);
     let namesakes = [earlier, all].map(|summaries| summaries.iter().filter(has_title).count());
@@ -168,12 +177,12 @@ fn new_violations(before: Option<&ScenarioSummary>, now: &ScenarioSummary) -> Ve
 
 /// Returns true if chance hardly puts all `count` special runs among `own` runs, and none among the `others`.
 fn is_significant(count: u64, own: u64, others: u64) -> bool {
-    is_rare_split((count, own), (0, others))
+    is_rare_split(count, own, 0, others)
 }
 
 /// Returns true if chance hardly divides the special runs like this between two groups. Each group is given as the number of
 /// its special runs, and the number of all its runs.
-fn is_rare_split((count, own): (u64, u64), (other_count, others): (u64, u64)) -> bool {
+fn is_rare_split(count: u64, own: u64, other_count: u64, others: u64) -> bool {
     /// Further runs hardly matter, and a stored file may have any number.
     const MAX_FACTORS: u64 = 100_000;
     /// The chance is counted in these parts of one ppm, so that rounding does not matter.
@@ -241,7 +250,7 @@ fn unexercised(
         for Pair { before, now } in of_system {
             if exercising(now) == 0 && is_significant(exercising(before), before.runs, now.runs) {
                 rows.push(lost(&now.case.path, exercising(before)));
-            } else if is_far_less((exercising(before), before.runs), (exercising(now), now.runs)) {
+            } else if is_far_less(exercising(before), before.runs, exercising(now), now.runs) {
                 let [old, new] = [before, now].map(|it| {
                     format!("{} of {}", format_number(exercising(it)), format_count(it.runs, "run"))
                 });
@@ -254,9 +263,10 @@ fn unexercised(
 }
 
 /// Returns true if a share of runs has fallen to a half or less, and chance does not explain that.
-fn is_far_less(before: (u64, u64), now: (u64, u64)) -> bool {
+fn is_far_less(count_before: u64, runs_before: u64, count: u64, runs: u64) -> bool {
     let product = |count: u64, runs: u64| u128::from(count) * u128::from(runs);
-    product(now.0, before.1) <= product(before.0, now.1) / 2 && is_rare_split(before, now)
+    product(count, runs_before) <= product(count_before, runs) / 2
+        && is_rare_split(count_before, runs_before, count, runs)
 }
 
 impl Pair<'_> {
@@ -289,11 +299,52 @@ impl Pair<'_> {
         Some(row(verdict.tone?, "another verdict", &now.case.path, what))
     }
 
+    /// Returns a row if a scenario that has failed before fails in more runs now.
+    fn more_failures(self) -> Option<Vec<Text>> {
+        let Self { before, now } = self;
+        let product = |count: u64, runs: u64| u128::from(count) * u128::from(runs);
+        let has_risen = product(now.failed, before.runs) > product(before.failed, now.runs);
+        let is_certain = self.has_same_seeds()
+            || is_rare_split(now.failed, now.runs, before.failed, before.runs);
+        if before.failed == 0 || !has_risen || !is_certain {
+            return None;
+        }
+        let [old, new] = [before, now]
+            .map(|it| format!("{} of {}", format_number(it.failed), format_count(it.runs, "run")));
+        Some(row(Tone::Bad, "more failed runs", &now.case.path, format!("{new}; before: {old}")))
+    }
+
+    /// Returns a row for each limit that is broken now, in a scenario that has failed for another reason before.
+    fn newly_broken_limits(self) -> Vec<Vec<Text>> {
+        let mut rows = Vec::new();
+        for now in &self.now.distributions.0 {
+            if self.before.failed > 0
+                && self.now.breaks_limit_of(now)
+                && self.earlier(now).is_none_or(|before| !self.before.breaks_limit_of(before))
+            {
+                let what = format!("{}: {}", now.title, now.describe_worst());
+                rows.push(row(Tone::Bad, "newly broken limit", &self.now.case.path, what));
+            }
+        }
+        rows
+    }
+
+    /// Returns the same measure in the baseline. The measures of 0.1.5 have no names, and other definitions.
+    fn earlier(&self, now: &Distribution) -> Option<&Distribution> {
+        let earlier = &self.before.distributions.0;
+        let has_names = |all: &[Distribution]| all.iter().any(|it| it.name.is_some());
+        if has_names(earlier) != has_names(&self.now.distributions.0) {
+            return None;
+        }
+        earlier
+            .iter()
+            .find(|it| (&it.title, it.unit, it.revision) == (&now.title, now.unit, now.revision))
+    }
+
     fn worse_measures(self) -> Vec<Vec<Text>> {
         let mut rows = Vec::new();
         for now in &self.now.distributions.0 {
-            let is_same = |it: &&Distribution| it.title == now.title && it.unit == now.unit;
-            if let Some(before) = self.before.distributions.0.iter().find(is_same)
+            if let Some(before) = self.earlier(now)
                 && self.shows_spread()
                 && let Some(what) = measures::describe_worsening(before, now)
             {
@@ -305,14 +356,15 @@ impl Pair<'_> {
 
     /// Returns the titles of the measures that the baseline lacks, such as those that its release did not have.
     fn new_measures(self) -> Vec<String> {
-        let mut titles =
-            Vec::from_iter(self.now.distributions.headlines().iter().map(|it| it.title.clone()));
-        titles.retain(|title| self.before.distributions.0.iter().all(|it| it.title != *title));
-        titles
+        let mut measures = self.now.distributions.headlines();
+        measures.retain(|now| self.earlier(now).is_none());
+        measures.into_iter().map(|it| it.title.clone()).collect()
     }
 
     fn lost_measures(self) -> Vec<String> {
-        Self { before: self.now, now: self.before }.new_measures()
+        let mut lost = Self { before: self.now, now: self.before }.new_measures();
+        lost.retain(|title| self.now.distributions.0.iter().all(|now| now.title != *title));
+        lost
     }
 }
 
@@ -352,7 +404,32 @@ mod tests {
         assert_eq!(changes(hundred_runs(0, 100), &hundred_runs(0, 8)), ["less exercised"]);
         assert_eq!(changes(hundred_runs(0, 100), &hundred_runs(100, 60)), [""; 0]);
         assert_eq!(changes(hundred_runs(0, 12), &hundred_runs(100, 3)), [""; 0]);
-        assert!(is_far_less((100, 1_000), (40, 1_000)) && !is_far_less((1, 1), (1, 1_000)));
+        assert!(is_far_less(100, 1_000, 40, 1_000) && !is_far_less(1, 1, 1, 1_000));
+    }
+
+    #[test]
+    fn one_more_failed_run_is_a_change_only_with_the_same_seeds() {
+        let failing = |first, failed| {
+            let mut summary = hundred_runs(first, 100);
+            summary.failed = failed;
+            summary
+        };
+        assert_eq!(changes(failing(0, 1), &failing(0, 2)), ["more failed runs"]);
+        assert_eq!(changes(failing(0, 1), &failing(100, 2)), [""; 0]);
+        assert_eq!(changes(failing(0, 1), &failing(100, 50)), ["more failed runs"]);
+        assert_eq!(changes(failing(0, 2), &failing(0, 1)), [""; 0]);
+    }
+
+    #[test]
+    fn a_file_without_a_title_is_found_only_by_its_path_or_its_content() {
+        let mut before = hundred_runs(0, 100);
+        before.case.title = Scenario::default_title(&before.case.system);
+        let mut now = before.clone();
+        now.case.path = "other.json".to_owned();
+        let earlier = [before];
+        assert!(counterpart(&now, &earlier, std::slice::from_ref(&now)).is_some());
+        now.case.hash.0 ^= 1;
+        assert!(counterpart(&now, &earlier, std::slice::from_ref(&now)).is_none());
     }
 
     #[test]

@@ -9,14 +9,11 @@ use crate::results::summary::combine_properties;
 use crate::tables::reasons;
 use crate::{PropertySum, ScenarioSummary};
 use interregnum_sim::check::Finding;
-use interregnum_sim::internal::PROGRAMS_SYSTEM;
 use interregnum_sim::outcome::verdict::Verdict;
+use interregnum_sim::system::profile::PROGRAMS_SYSTEM;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-
-/// The file in the folder of a finding that has its changed source file, with the seed of the finding.
-pub const RETRY_FILE: &str = "retry.json";
 
 /// The most characters of a reason in a table.
 const MAX_REASON_CHARS: usize = 300;
@@ -97,7 +94,8 @@ impl Overview {
     /// `results` are those of the campaign, perhaps shortened. `out` is its folder, as the reader would name it.
     pub(crate) fn of_campaign(
         results: &CommandResults<'_>,
-        (campaign, course): (&CampaignResults, &Course),
+        campaign: &CampaignResults,
+        course: &Course,
         out: &Path,
     ) -> Self {
         let mut overview = Self::of(results, &|_| None);
@@ -109,6 +107,9 @@ impl Overview {
             format_count(count, "finding"),
             format_count(scenarios, "scenario")
         );
+        if let Some(name) = &campaign.name {
+            overview.totals += &format!(", in the campaign {name}");
+        }
         overview.outage.clear();
         let mut by_verdict = count_runs(&campaign.scenarios);
         if by_verdict.is_empty() {
@@ -116,10 +117,10 @@ impl Overview {
         }
         let verified = format_number(campaign.verified);
         overview.effort = format!("{by_verdict}; {verified} checked for determinism");
-        let fixed = campaign.fixed_findings().map(describe_fixed);
+        let fixed = campaign.account.fixed.iter().map(|folder| describe_fixed(folder));
         let closing = campaign.findings.first().map(|finding| {
             Text::from(format!(
-                "To close a finding, correct the bug or its scenario file. To keep it without failing, add `--set-aside {}` to the campaign.",
+                "To close a finding, correct the bug, or the limit that is too tight. To keep it without failing, add `--set-aside {}` to the campaign.",
                 finding.id
             ))
         });
@@ -182,7 +183,7 @@ fn cut(reason: &str) -> String {
 
 fn scenario_row(summary: &ScenarioSummary, link: Option<String>) -> Vec<Text> {
     let case = &summary.case;
-    let caveats = summary.caveat_lines().take(MAX_NAMED);
+    let caveats = summary.brief_caveat_lines().into_iter().take(MAX_NAMED);
     let caveats: String =
         caveats.map(|line| format!(". Not fully judged: {}", cut(&line))).collect();
     let result = match summary.verdict() {
@@ -234,19 +235,11 @@ fn finding_row(FoundBug { id, what, runs, scenario, seed, known, .. }: &FoundBug
     vec![name, cut(what).into(), Text::number(*runs), format!("{scenario}, seed {seed:#x}").into()]
 }
 
-/// Describes a finding of an earlier campaign whose retries have not failed.
-fn describe_fixed(known: &ScenarioSummary) -> Text {
-    let path = &known.case.path;
-    let text = if Path::new(path).ends_with(RETRY_FILE) {
-        format!(
-            "Closed: {path} no longer fails. It is the seed of that finding on your changed scenario file. If the finding was a \
-             bug of the system, also run the other scenarios in its folder."
-        )
-    } else {
-        format!(
-            "Fixed: {path} no longer fails. Move it to your scenarios to keep it as a regression test"
-        )
-    };
+/// Describes a finding of an earlier campaign whose retries have passed.
+fn describe_fixed(folder: &str) -> Text {
+    let text = format!(
+        "Fixed: {folder} no longer fails. Each campaign retries it until you remove that folder."
+    );
     Text::toned(Tone::Good, text)
 }
 
@@ -408,7 +401,8 @@ fn systems_section(systems: &[System<'_>], planted_bugs: Option<Text>) -> Sectio
     let of_servers = BTreeSet::from_iter(scenarios.clone().flat_map(|it| doubts_about_servers(it)));
     let notes = notes.chain(of_servers.into_iter().map(|line| Text::toned(Tone::Doubtful, line)));
     let others = scenarios.filter(|it| it.case.system != PROGRAMS_SYSTEM);
-    let mut caveats = others.filter_map(|it| Some((&it.case.path, it.caveat_lines().next()?)));
+    let mut caveats =
+        others.filter_map(|it| Some((&it.case.path, it.brief_caveat_lines().into_iter().next()?)));
     let with_caveats = caveats.next().map(|(path, line)| {
         let scenarios = match caveats.count() as u64 {
             0 => path.clone(),
@@ -513,7 +507,7 @@ mod tests {
             at_ns: 0,
             what: "clocks are too fast".to_owned(),
             ends_claims: false,
-            kinds: Vec::new(),
+            ..Caveat::default()
         }];
         let overview = systems_of(&[test_data::summary("t", 1, &[outcome])]);
         assert!(overview.systems.notes.iter().any(|it| it.text.starts_with("Not fully judged: ")));

@@ -8,15 +8,28 @@ use crate::tables::reasons;
 use crate::{FaultSum, ScenarioSummary};
 use interregnum_sim::check::common::is_common_property;
 use interregnum_sim::check::{Finding, PlantedBug, PropertyKind};
-use interregnum_sim::internal::PROGRAMS_SYSTEM;
-use interregnum_sim::internal::rare_paths_in;
-use interregnum_sim::outcome::PropertyOutcome;
-use interregnum_sim::outcome::stored_text::KNOWN_FAILURE;
+use interregnum_sim::cluster::rare_paths::rare_paths_in;
+use interregnum_sim::outcome::{Outcome, PropertyOutcome};
+use interregnum_sim::system::profile::PROGRAMS_SYSTEM;
+
+/// The part of a system that a property belongs to.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Layer {
+    Own,
+    Lower,
+}
+
+/// How much a text says.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Length {
+    Full,
+    Brief,
+}
 
 /// Returns the invariants, the liveness properties and the faults of a scenario.
 pub(crate) fn of_scenario(summary: &ScenarioSummary) -> [Section; 3] {
     let [invariants, liveness] = properties(own_first(summary).into_iter());
-    [invariants, liveness, faults_of(summary).with_notes(untested(summary, false))]
+    [invariants, liveness, faults_of(summary).with_notes(untested(summary, Length::Full))]
 }
 
 pub(crate) fn faults_of(summary: &ScenarioSummary) -> Section {
@@ -38,10 +51,11 @@ pub(crate) fn proving_bugs(summary: &ScenarioSummary, id: &str) -> Text {
 
 /// Returns the invariants and the liveness properties of the system itself, or those of its lower layers, each with its planted
 /// bugs.
-pub(crate) fn proven_properties(summary: &ScenarioSummary, of_lower_layers: bool) -> [Section; 2] {
+pub(crate) fn proven_properties(summary: &ScenarioSummary, layer: Layer) -> [Section; 2] {
     let all = summary.properties.iter().map(|sum| &sum.total);
-    let mut sections =
-        properties(all.filter(|it| summary.lower_properties.contains(&it.id) == of_lower_layers));
+    let mut sections = properties(
+        all.filter(|it| summary.lower_properties.contains(&it.id) == (layer == Layer::Lower)),
+    );
     for section in &mut sections {
         section.columns.push(">Planted bugs".to_owned());
         for row in &mut section.rows {
@@ -83,7 +97,7 @@ fn own_first(summary: &ScenarioSummary) -> Vec<&PropertyOutcome> {
 
 /// Returns the sentences about what the runs have not tested. In brief, properties have no ids, and many are only counted by the
 /// verdict.
-pub(crate) fn untested(summary: &ScenarioSummary, is_brief: bool) -> Vec<Text> {
+pub(crate) fn untested(summary: &ScenarioSummary, length: Length) -> Vec<Text> {
     const MAX_BRIEF_NAMES: usize = 2;
     const MIN_RUNS_FOR_RARE_PATHS: u64 = 10;
     let names_with = |verdict: Finding| {
@@ -93,7 +107,7 @@ pub(crate) fn untested(summary: &ScenarioSummary, is_brief: bool) -> Vec<Text> {
         {
             // A user's property has its own name as its id, and a general demand as its name.
             let is_numbered = id.ends_with(|sign: char| sign.is_ascii_digit()) && !id.contains(' ');
-            names.push(if is_brief {
+            names.push(if length == Length::Brief {
                 format!("`{}`", if is_numbered || is_common_property(id) { name } else { id })
             } else if id == name {
                 id.clone()
@@ -104,20 +118,20 @@ pub(crate) fn untested(summary: &ScenarioSummary, is_brief: bool) -> Vec<Text> {
         names
     };
     let mut items = names_with(Finding::NotExercised);
-    if is_brief && items.len() > MAX_BRIEF_NAMES {
+    if length == Length::Brief && items.len() > MAX_BRIEF_NAMES {
         items.clear();
     }
     for (kind, _) in summary.faults.iter().filter(|(_, sum)| sum.offered > 0 && sum.bit == 0) {
         items.push(format!("fault {kind} (had no effect)"));
     }
     // One seed leaves most rare paths off by design.
-    if !is_brief || summary.runs >= MIN_RUNS_FOR_RARE_PATHS {
+    if length == Length::Full || summary.runs >= MIN_RUNS_FOR_RARE_PATHS {
         let untaken = rare_paths_in(&summary.counts).filter(|(_, count)| *count == 0);
         items.extend(untaken.map(|(name, _)| format!("rare path `{name}` (never taken)")));
     }
     let mut notes = Vec::from_iter(listed(Tone::Untested, "Not exercised", items.into_iter()));
     let mut unjudged = names_with(Finding::NotJudged);
-    if is_brief && unjudged.len() > MAX_BRIEF_NAMES {
+    if length == Length::Brief && unjudged.len() > MAX_BRIEF_NAMES {
         let others = format!("and {} more", unjudged.len() - 1);
         unjudged.splice(1.., [others]);
     }
@@ -126,7 +140,9 @@ pub(crate) fn untested(summary: &ScenarioSummary, is_brief: bool) -> Vec<Text> {
         &format!("Not judged, because {}", why_not_judged(summary)),
         unjudged.into_iter(),
     ));
-    for line in summary.caveat_lines() {
+    let lines =
+        if length == Length::Brief { summary.brief_caveat_lines() } else { summary.caveat_lines() };
+    for line in lines {
         notes.push(Text::toned(Tone::Doubtful, format!("Not fully judged: {line}")));
     }
     notes.extend(known_failures(summary).into_iter().map(|it| Text::toned(Tone::Doubtful, it)));
@@ -134,8 +150,14 @@ pub(crate) fn untested(summary: &ScenarioSummary, is_brief: bool) -> Vec<Text> {
 }
 
 pub(crate) fn why_not_judged(summary: &ScenarioSummary) -> &'static str {
-    if summary.counts.iter().any(|(name, count)| name.starts_with(KNOWN_FAILURE) && *count > 0) {
+    if summary
+        .counts
+        .iter()
+        .any(|(name, count)| name.starts_with(Outcome::KNOWN_FAILURE) && *count > 0)
+    {
         "a known failure has ended the run"
+    } else if summary.live {
+        "real processes do not show them"
     } else {
         "faults went beyond the system's limits"
     }
@@ -146,14 +168,15 @@ pub(crate) fn doubts_about_servers(summary: &ScenarioSummary) -> Vec<String> {
     if summary.case.system != PROGRAMS_SYSTEM {
         return Vec::new();
     }
-    let caveats = summary.caveat_lines().map(|line| format!("Not fully judged: {line}"));
+    let caveats =
+        summary.brief_caveat_lines().into_iter().map(|line| format!("Not fully judged: {line}"));
     caveats.chain(known_failures(summary)).collect()
 }
 
 fn known_failures(summary: &ScenarioSummary) -> Vec<String> {
     let mut notes = Vec::new();
     for (name, count) in &summary.counts {
-        let Some(pattern) = name.strip_prefix(KNOWN_FAILURE) else { continue };
+        let Some(pattern) = name.strip_prefix(Outcome::KNOWN_FAILURE) else { continue };
         let words = match count {
             0 => format!("The pattern `{pattern}` of `known_failures` has matched no failure"),
             _ => format!("The known failure `{pattern}` has ended {}", format_count(*count, "run")),

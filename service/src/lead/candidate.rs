@@ -9,6 +9,7 @@ use crate::args::LeadArgs;
 use crate::election::{Election, Notice, Process, beat, encode_call, public_epoch};
 use crate::exit::{self, Failure};
 use crate::log;
+use crate::procfs;
 use crate::protocol::{Request, Welcome};
 use interregnum_core::encoded::decode;
 use interregnum_core::leadership::{self, Call, Epoch, Priority, RoleName, SERVICE};
@@ -44,8 +45,14 @@ impl Candidate {
         let Welcome { node, node_count, term, ticket, .. } = welcome;
         let start = |recording_limit| {
             let machine = Election::new(node, node_count, term).machine::<RoleName>();
-            let process = (ProcessId { node, part: ticket.part }, ticket.life);
-            LocalProcess::start(machine, process, &welcome.recording_folder, recording_limit)
+            let process = ProcessId { node, part: ticket.part };
+            LocalProcess::start(
+                machine,
+                process,
+                ticket.life,
+                &welcome.recording_folder,
+                recording_limit,
+            )
         };
         let client = start(welcome.recording_limit).or_else(|error| {
             log::note(format!("warning: nothing is recorded: {error}"));
@@ -59,11 +66,14 @@ impl Candidate {
             }
             // A service in the same container would be killed with the program.
             Err(_) if std::process::id() == 1 && !can_see_service => Enclosure::Container,
+            Err(_) if procfs::shows_own_ids() => Enclosure::None,
             Err(reason) => {
-                log::note(format!(
-                    "warning: the program gets no cgroup, because {reason}. Processes that leave its process group may outlive its term"
-                ));
-                Enclosure::ProcessGroup(None)
+                let message = format!(
+                    "{}: not started, because its processes could not be found: /proc does not show those of this namespace, \
+                     and there is no cgroup: {reason}",
+                    args.role
+                );
+                return Err(Failure::new(exit::UNAVAILABLE, message));
             }
         };
         Ok(Self {

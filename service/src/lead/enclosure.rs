@@ -1,5 +1,6 @@
-//! The means by which all processes of a program are found and killed.
+//! The means by which the kernel kills all processes of a program at once, also those of other users.
 
+use super::processes::terminate_descendants;
 use crate::cgroup::Cgroup;
 use crate::procfs;
 use crate::protocol::Welcome;
@@ -11,11 +12,12 @@ use std::os::unix::process::parent_id;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Enclosure {
+    /// It has the guard, too.
     Cgroup(Cgroup),
-    /// All other processes of the container whose first process is this one. The kernel kills them when this one ends.
+    /// All other processes of the container whose first process is `regent lead`. The kernel kills them when that one ends.
     Container,
-    /// A process group, once its id is known. Daemons leave it, so it does not keep the promise.
-    ProcessGroup(Option<i32>),
+    /// The processes are found only as the descendants of the guard, or of `regent lead` once the guard is gone.
+    None,
 }
 
 impl Enclosure {
@@ -29,40 +31,24 @@ impl Enclosure {
         cgroup.map(Self::Cgroup).ok_or(format!("this process cannot write to {}", folder.display()))
     }
 
-    /// Returns the number by which `kill` addresses all processes, if there is one.
-    fn target(&self) -> Option<Pid> {
-        match self {
-            Self::Cgroup(_) => None,
-            // The guard is a child of the first process.
-            Self::Container => {
-                (std::process::id() == 1 || parent_id() == 1).then_some(Pid::from_raw(-1))
-            }
-            // The group 1 would mean all processes of the computer.
-            Self::ProcessGroup(group) => {
-                group.filter(|group| *group > 1).map(|group| Pid::from_raw(-group))
-            }
-        }
+    /// Returns true if the program has a process group of its own, so that a terminal sends it no signals.
+    pub(super) fn has_own_group(&self) -> bool {
+        *self == Self::None
     }
 
-    /// Sends SIGTERM to all processes. `main` is the program's first process, which may not be in the cgroup yet.
-    pub(super) fn terminate(&self, main: Option<Pid>) {
-        let mut targets: Vec<_> = self.target().into_iter().collect();
-        if let Self::Cgroup(cgroup) = self {
-            let others =
-                cgroup.processes().into_iter().map(Pid::from_raw).filter(|pid| Some(*pid) != main);
-            targets.extend(main.into_iter().chain(others));
-        }
-        for target in targets {
-            // The process may have ended, or belong to another user. SIGKILL follows in any case.
-            let _ = kill(target, Signal::SIGTERM);
+    /// Sends SIGTERM to all processes. Only the guard calls this.
+    pub(super) fn terminate(&self) {
+        match self {
+            Self::Container => drop(signal_container(Some(Signal::SIGTERM))),
+            Self::Cgroup(_) | Self::None => terminate_descendants(),
         }
     }
 
     pub(super) fn kill(&self) {
-        match (self, self.target()) {
-            (Self::Cgroup(cgroup), _) => cgroup.kill(),
-            (_, Some(target)) => drop(kill(target, Signal::SIGKILL)),
-            (_, None) => {}
+        match self {
+            Self::Cgroup(cgroup) => cgroup.kill(),
+            Self::Container => drop(signal_container(Some(Signal::SIGKILL))),
+            Self::None => {}
         }
     }
 
@@ -76,7 +62,16 @@ impl Enclosure {
     pub(super) fn is_empty(&self) -> bool {
         match self {
             Self::Cgroup(cgroup) => cgroup.is_empty(),
-            _ => self.target().is_none_or(|target| kill(target, None) == Err(Errno::ESRCH)),
+            Self::Container => signal_container(None) == Err(Errno::ESRCH),
+            Self::None => true,
         }
     }
+}
+
+fn signal_container(signal: Option<Signal>) -> nix::Result<()> {
+    // Anywhere else, the number would mean all processes of the computer. The guard is a child of the first process.
+    if std::process::id() != 1 && parent_id() != 1 {
+        return Err(Errno::ESRCH);
+    }
+    kill(Pid::from_raw(-1), signal)
 }

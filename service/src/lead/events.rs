@@ -1,12 +1,10 @@
 //! The threads that wait for the service and for signals. They turn both into events for the main loop.
 
-use super::launch::TOO_LATE;
 use crate::exit::Failure;
 use crate::procfs;
 use crate::protocol::Response;
 use crate::socket::{self, LocalService, RETRY_INTERVAL, Sender};
 use nix::sys::signal::{SigSet, Signal};
-use nix::unistd::Pid;
 use signal_hook::consts::{SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
 use signal_hook::iterator::SignalsInfo;
 use signal_hook::iterator::exfiltrator::WithOrigin;
@@ -22,8 +20,6 @@ pub(super) enum Event {
     Disconnected,
     /// An attempt to connect has failed.
     Unreachable(io::Error),
-    /// The process with this id reports that it is too late to start the program.
-    LateLaunch(Pid),
     /// A terminal sends its signals to the whole process group.
     Signal {
         signal: Signal,
@@ -36,21 +32,16 @@ pub(super) fn start(service: &LocalService) -> Result<Receiver<Event>, Failure> 
     // With a handler here, the program would not inherit that a signal is ignored.
     let passed_on = [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2];
     let handled = passed_on.into_iter().filter(|signal| !procfs::is_ignored(*signal));
-    let mut signals = SignalsInfo::<WithOrigin>::new(handled.chain([SIGCHLD, TOO_LATE as i32]))
-        .map_err(Failure::failed)?;
+    let mut signals =
+        SignalsInfo::<WithOrigin>::new(handled.chain([SIGCHLD])).map_err(Failure::failed)?;
     let signal_sender = sender.clone();
     thread::spawn(move || {
         // The caller of `regent lead` may have blocked it.
-        let _ = SigSet::from(TOO_LATE).thread_unblock();
+        let _ = SigSet::from(Signal::SIGCHLD).thread_unblock();
         for origin in &mut signals {
             let Ok(signal) = Signal::try_from(origin.signal) else { continue };
             let is_from_terminal = origin.cause == Cause::Kernel && signal != Signal::SIGHUP;
-            let event = match (signal, origin.process) {
-                (TOO_LATE, Some(process)) => Event::LateLaunch(Pid::from_raw(process.pid)),
-                (TOO_LATE, None) => continue,
-                _ => Event::Signal { signal, is_from_terminal },
-            };
-            let _ = signal_sender.send(event);
+            let _ = signal_sender.send(Event::Signal { signal, is_from_terminal });
         }
     });
     let path = service.path.clone();

@@ -1,21 +1,22 @@
 //! `regent lead`: waits for a role, runs a program while it has the role, and kills it before its term is over.
 //!
-//! Three processes can kill a program: this one, its guard, and the service. Any one of them is enough.
+//! This process and its guard can kill a program, and with a cgroup the service can too. Any one of them is enough.
 //!
 //! | module | holds |
 //! | --- | --- |
 //! | `events` | the threads that wait for the service and for signals |
 //! | `candidate` | the client of the election |
 //! | `program` | one run of the program, with the times at which it gets SIGTERM and SIGKILL |
-//! | `enclosure` | all processes of a program |
-//! | `launch` | the child process that enters the cgroup and becomes the program |
-//! | `guard` | the child process that kills the program if this one is killed or stopped |
+//! | `guard` | the child process that is the ancestor of the program, and kills it if this one is killed or stopped |
+//! | `launch` | the child of the guard that becomes the program |
+//! | `processes`, `enclosure` | the descendants of a process, and the cgroup or the container of a program |
 
 mod candidate;
 mod enclosure;
 mod events;
 mod guard;
 mod launch;
+mod processes;
 mod program;
 
 pub(crate) use guard::guard;
@@ -170,11 +171,6 @@ impl Lead<'_> {
                 }
             }
             Event::Response(response) => self.on_response(*response),
-            Event::LateLaunch(sender) => {
-                if let Some(program) = &mut self.program {
-                    program.on_late_launch(sender);
-                }
-            }
             Event::Signal { signal, is_from_terminal } => self.on_signal(signal, is_from_terminal),
         }
     }

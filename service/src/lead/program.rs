@@ -2,23 +2,23 @@
 
 use super::candidate::{Candidate, Tenure};
 use super::enclosure::Enclosure;
-use super::guard::{Guard, own_command, spawn};
-use super::launch::LaunchOrder;
+use super::guard::{self, Assignment, Order, Report};
+use super::processes::{POLL_INTERVAL, kill_descendants, own_command, reap_child, spawn};
 use crate::args::LeadArgs;
 use crate::exit;
 use crate::procfs;
-use crate::socket::LocalService;
+use crate::socket::{self, LocalService, Receiver, Sender};
 use interregnum_core::leadership::Epoch;
 use interregnum_core::{LocalTime, Span};
 use interregnum_host::now;
 use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
-use rustix::process::{WaitOptions, wait};
+use nix::unistd::{Pid, getpgrp};
+use std::collections::BTreeSet;
+use std::fmt;
+use std::io::{self, ErrorKind};
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt as _;
-use std::{fmt, io};
-
-/// The time between two looks at a program that stops.
-const POLL_INTERVAL: Span = Span::millis(2);
 
 /// The reason why a program stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,7 +41,7 @@ impl fmt::Display for Stop {
             Self::Moved => "an operator moves the role",
             Self::Drained => "the node is drained",
             Self::Forgotten => "the service no longer knows it",
-            Self::Unguarded => "its guard cannot be started",
+            Self::Unguarded => "its guard has failed",
             Self::LateLaunch => "its start took too long",
         })
     }
@@ -54,10 +54,16 @@ enum Reach {
 }
 
 pub(super) struct Program {
-    /// The first process, until it is reaped.
-    main: Option<Pid>,
+    /// The guard, until it is reaped.
+    guard: Option<Pid>,
+    orders: Sender,
+    reports: Receiver,
+    /// True if the guard has ended by itself, which shows that it had no descendants.
+    has_guard_finished: bool,
+    /// The other children of this process while the guard lived, such as those of a script that has executed it. They are no part
+    /// of the program.
+    strangers: BTreeSet<i32>,
     enclosure: Enclosure,
-    guard: Option<Guard>,
     tenure: Tenure,
     grace: Span,
     pub(super) started_at: LocalTime,
@@ -77,64 +83,49 @@ impl Program {
         tenure: Tenure,
         grace: Span,
     ) -> io::Result<Self> {
-        // Orphans of the program then become children of this process, which reaps them.
+        // If the guard is killed, the processes of the program then become children of this one.
         nix::sys::prctl::set_child_subreaper(true)?;
         let welcome = &candidate.welcome;
         let enclosure = candidate.enclosure.clone();
         // The service takes an empty cgroup for the program's end, so the program enters it even if this process cannot use it.
         let cgroup = welcome.cgroup.is_ok().then(|| (service.path.clone(), welcome.ticket));
-        let order = LaunchOrder { parent: std::process::id(), cgroup, kill_at: tenure.kill_at };
+        let parent = std::process::id();
+        let kill_at = tenure.kill_at;
+        let program = args.program.clone();
+        let assignment =
+            Assignment { parent, enclosure: enclosure.clone(), cgroup, kill_at, program };
+        let (own_end, guards_end) = UnixStream::pair()?;
         let mut command = own_command();
-        command
-            .arg0("regent")
-            .arg("launch")
-            .arg(serde_json::to_string(&order)?)
-            .arg("--")
-            .args(&args.program);
+        command.arg0(&*guard::NAME.to_string_lossy()).arg("guard").stdin(OwnedFd::from(guards_end));
         command.env("REGENT_ROLE", args.role.as_str()).env("REGENT_NODE", &welcome.node_name);
         command.env("REGENT_EPOCH", candidate.public_epoch(tenure.epoch).to_string());
-        let has_own_group = matches!(enclosure, Enclosure::ProcessGroup(_));
-        if has_own_group {
-            command.process_group(0);
-        }
-        let mut program = Self {
-            main: None,
+        let strangers = BTreeSet::from_iter(procfs::children(Pid::this().as_raw()));
+        let guard = spawn(&mut command)?;
+        drop(command);
+        // If the guard has ended already, that shows when it is reaped.
+        let _ = assignment.send(&own_end);
+        own_end.set_nonblocking(true)?;
+        let (orders, reports) = socket::split(own_end)?;
+        Ok(Self {
+            guard: Some(guard),
+            orders,
+            reports,
+            has_guard_finished: false,
+            strangers,
             enclosure,
-            guard: None,
             tenure,
             grace,
             started_at: now(),
             asked_to_end: None,
             stop: None,
             killed_at: None,
-        };
-        program.start_guard()?;
-        let main = spawn(&mut command)?;
-        program.main = Some(main);
-        if has_own_group {
-            program.enclosure = Enclosure::ProcessGroup(Some(main.as_raw()));
-            program.instruct_guard();
-        }
-        Ok(program)
+        })
     }
 
-    /// Starts a guard in place of the present one.
-    fn start_guard(&mut self) -> io::Result<()> {
-        let guard = Guard::start()?;
-        guard.order(&self.enclosure, self.tenure.kill_at);
-        if let Some(previous) = self.guard.replace(guard) {
-            previous.dismiss();
-        }
-        Ok(())
-    }
-
-    /// Tells the guard the present deadline. A guard that has ended or hangs is replaced.
-    fn instruct_guard(&mut self) {
-        let order = |guard: &Guard| guard.order(&self.enclosure, self.tenure.kill_at);
-        let is_guarded = self.guard.as_ref().is_some_and(order);
-        // In a container, the SIGKILL for the program also ends the guard.
-        if !is_guarded && now() < self.kill_at() && self.start_guard().is_err() {
-            self.stop(Stop::Unguarded);
+    fn order(&mut self, order: &Order) {
+        // A guard that has not read its orders for a long time cannot protect the program. The end of any other one is reaped.
+        if self.orders.try_send(order).is_err_and(|error| error.kind() == ErrorKind::WouldBlock) {
+            self.stop.get_or_insert((Stop::Unguarded, now()));
         }
     }
 
@@ -148,44 +139,44 @@ impl Program {
         let is_later = tenure.epoch == self.tenure.epoch && tenure.kill_at > self.tenure.kill_at;
         if is_later && self.killed_at.is_none() && now() < self.tenure.kill_at {
             self.tenure = tenure;
-            self.instruct_guard();
+            self.order(&Order::KillAt(self.kill_at()));
         }
     }
 
     /// Passes SIGTERM on to all processes, and other signals to the first one.
     pub(super) fn pass_on(&mut self, signal: Signal, is_from_terminal: bool) {
-        let have_got_it = is_from_terminal && !matches!(self.enclosure, Enclosure::ProcessGroup(_));
+        let have_got_it = is_from_terminal && !self.enclosure.has_own_group();
         let reach = match signal {
             _ if have_got_it => Reach::AllProcesses,
             Signal::SIGTERM => {
-                self.enclosure.terminate(self.main);
+                self.order(&Order::Terminate);
                 Reach::AllProcesses
             }
             _ => {
-                let _ = self.main.map(|main| kill(main, signal));
+                self.order(&Order::SignalFirstProcess(signal as i32));
                 Reach::FirstProcess
             }
         };
         if matches!(signal, Signal::SIGTERM | Signal::SIGINT | Signal::SIGQUIT) {
             self.asked_to_end = self.asked_to_end.max(Some(reach));
-            // A stopped program would never see the request to end. In a group of its own, it stops if it reads the terminal.
-            let _ = self.main.map(|main| kill(main, Signal::SIGCONT));
-        }
-    }
-
-    /// Ignores the report of an earlier child, or of any other process than the first one of this program.
-    pub(super) fn on_late_launch(&mut self, sender: Pid) {
-        if self.main == Some(sender) {
-            self.stop(Stop::LateLaunch);
+            // A stopped program would never see the request to end.
+            self.order(&Order::SignalFirstProcess(Signal::SIGCONT as i32));
         }
     }
 
     /// Sends SIGTERM, and lets SIGKILL follow after the grace. The first reason counts.
     pub(super) fn stop(&mut self, reason: Stop) {
         if self.stop.is_none() {
-            self.stop = Some((reason, now().after(self.grace)));
-            self.enclosure.terminate(self.main);
+            self.order(&Order::Terminate);
+            self.kill_after(self.grace, reason);
         }
+    }
+
+    /// Lets SIGKILL come after this time at the latest. The first reason counts.
+    fn kill_after(&mut self, time: Span, reason: Stop) {
+        let (_, grace_end) = self.stop.get_or_insert((reason, now().after(time)));
+        *grace_end = now().after(time).min(*grace_end);
+        self.order(&Order::KillAt(self.kill_at()));
     }
 
     /// Returns the time at which the program gets SIGKILL.
@@ -200,9 +191,20 @@ impl Program {
         }
         if self.kill_at() <= now {
             self.killed_at.get_or_insert(now);
-            self.enclosure.kill();
-            // The first process may not have entered the enclosure yet.
-            let _ = self.main.map(|main| kill(main, Signal::SIGKILL));
+            self.kill();
+        }
+    }
+
+    fn kill(&self) {
+        self.enclosure.kill();
+        if self.has_guard_finished {
+            return;
+        }
+        let is_running =
+            kill_descendants(self.guard.unwrap_or(Pid::this()), &self.strangers, getpgrp());
+        // The guard is needed as long as this process could be killed before the program. It may be stopped, so it is not awaited.
+        if let Some(guard) = self.guard.filter(|_| !is_running) {
+            let _ = kill(guard, Signal::SIGKILL);
         }
     }
 
@@ -225,49 +227,56 @@ impl Program {
     /// Reaps children and sends signals. Returns the reason for the stop once no process of the program is left.
     pub(super) fn supervise(&mut self) -> Option<Stop> {
         self.reap();
-        self.cut_needless_grace();
         self.enforce_deadline(now());
         let (reason, _) = self.stop?;
-        if self.main.is_some() || !self.enclosure.is_empty() {
-            return None;
-        }
-        if let Some(guard) = self.guard.take() {
-            guard.dismiss();
-        }
-        Some(reason)
-    }
-
-    /// The guard is a process of the container too, so a container is empty only after SIGKILL. That signal need not wait if
-    /// the program has ended, and it also hits any process that the listing has missed.
-    fn cut_needless_grace(&mut self) {
-        if let Some((_, grace_end)) = &mut self.stop
-            && let Some(guard) = &self.guard
-            && self.enclosure == Enclosure::Container
-            && self.main.is_none()
-            && procfs::lists_only_self_and(guard.pid.as_raw())
-        {
-            *grace_end = now().min(*grace_end);
-        }
+        // The search cannot miss all processes: one of them is a child, which stays until this process reaps it.
+        let has_ended = self.guard.is_none()
+            && (self.has_guard_finished
+                || procfs::descendants(Pid::this().as_raw(), &self.strangers).is_empty());
+        (has_ended && self.enclosure.is_empty()).then_some(reason)
     }
 
     fn reap(&mut self) {
-        // The `waitpid` of `nix` would lose a child that a real-time signal has ended.
-        while let Ok(Some((pid, status))) = wait(WaitOptions::NOHANG) {
-            let pid = Pid::from_raw(pid.as_raw_nonzero().get());
-            let code = status.exit_status().and_then(|code| u8::try_from(code).ok());
-            let code = code.or(status.terminating_signal().map(exit::of_signal)).unwrap_or(u8::MAX);
-            if self.main.take_if(|main| *main == pid).is_some() {
-                // If the deadline is near, the guard or the service may have killed it.
-                self.enforce_deadline(now());
-                // Processes that it leaves behind get their grace only if the program was asked to end.
-                if self.asked_to_end == Some(Reach::FirstProcess) && self.stop.is_none() {
-                    self.enclosure.terminate(None);
-                }
-                let grace = self.asked_to_end.map_or(Span::ZERO, |_| self.grace);
-                self.stop.get_or_insert((Stop::Exited(code), now().after(grace)));
-            } else if self.guard.take_if(|guard| guard.pid == pid).is_some() {
-                self.instruct_guard();
+        // The processes of the program become children of this one only when the guard becomes a zombie.
+        let children = procfs::children(Pid::this().as_raw());
+        if let Some(guard) = self.guard.map(Pid::as_raw).filter(|guard| !procfs::is_zombie(*guard))
+        {
+            self.strangers.extend(children.into_iter().filter(|child| *child != guard));
+        }
+        let mut is_guard_lost = false;
+        while let Ok(Some((pid, code))) = reap_child() {
+            self.strangers.remove(&pid.as_raw());
+            if self.guard.take_if(|guard| *guard == pid).is_some() {
+                self.has_guard_finished = code == exit::SUCCESS;
+                is_guard_lost = !self.has_guard_finished;
             }
         }
+        // This comes second, so that it has all reports of a guard that has ended.
+        while let Ok(Some(report)) = self.reports.receive(None) {
+            match report {
+                Report::Exited(code) => self.on_exit(code),
+                Report::TooLate => self.stop(Stop::LateLaunch),
+            }
+        }
+        if is_guard_lost {
+            // If the deadline is near, the service may have killed it.
+            self.enforce_deadline(now());
+            // No other process can become an ancestor of the program.
+            self.kill_after(Span::ZERO, Stop::Unguarded);
+        }
+    }
+
+    fn on_exit(&mut self, code: u8) {
+        // If the deadline is near, the guard may have killed it.
+        self.enforce_deadline(now());
+        if self.stop.is_some() {
+            return;
+        }
+        if self.asked_to_end == Some(Reach::FirstProcess) {
+            self.order(&Order::Terminate);
+        }
+        // Processes that it leaves behind get their grace only if the program was asked to end.
+        let grace = self.asked_to_end.map_or(Span::ZERO, |_| self.grace);
+        self.kill_after(grace, Stop::Exited(code));
     }
 }

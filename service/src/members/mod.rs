@@ -12,6 +12,7 @@ use crate::cluster::{Cluster, Place};
 use crate::exit::{self, Failure, Outcome};
 use crate::log;
 use crate::peers::Answers;
+use crate::peers::Credentials;
 use crate::program_file::ProgramFile;
 use crate::protocol::PeerRequest;
 use crate::roster::Roster;
@@ -33,7 +34,11 @@ pub(crate) fn members(place: &Place, args: &MembersArgs) -> Outcome {
     let cluster = Cluster::read(place)?;
     let keys = cluster.keys()?;
     let roster = ProgramFile::newest_roster(&cluster)?;
-    let mut survey = Survey { sender: (&cluster, &keys), roster, answers: Answers::default() };
+    let mut survey = Survey {
+        sender: Credentials { cluster: &cluster, keys: &keys },
+        roster,
+        answers: Answers::default(),
+    };
     if args.nodes.is_empty() {
         repeat(STARTING_TIME, || survey.explore(&[]))?;
         if !survey.roster.is_complete {
@@ -73,7 +78,7 @@ pub(crate) fn members(place: &Place, args: &MembersArgs) -> Outcome {
     });
     let members =
         decided.map_err(|failure| blame_rival(&mut survey, before.era, &future, failure))?;
-    await_completion(&mut survey, (&future, &members), patience)?;
+    await_completion(&mut survey, &future, &members, patience)?;
     log::result(format!(
         "The members are {}, of which {} may fail.",
         names(&future),
@@ -106,7 +111,7 @@ fn check(
 ) -> Result<Vec<Member>, Failure> {
     // The members notice after 0.3 terms that a node has died.
     let started_at = now();
-    let patience = STARTING_TIME + survey.sender.0.settings.term.mul_div_floor(1, 2);
+    let patience = STARTING_TIME + survey.sender.cluster.settings.term.mul_div_floor(1, 2);
     let mut is_fresh = true;
     let mut description = None;
     let future = repeat(patience, || {
@@ -300,7 +305,8 @@ fn request_change(survey: &mut Survey<'_>, stop: Stop) -> Result<(), Obstacle> {
 /// Waits until all members work in their era. After `patience`, it is enough that a majority has entered it.
 fn await_completion(
     survey: &mut Survey<'_>,
-    (future, members): (&[Member], &Members),
+    future: &[Member],
+    members: &Members,
     patience: Span,
 ) -> Result<(), Failure> {
     let era = survey.roster.era;

@@ -1,14 +1,14 @@
 //! The state of a cluster, as the answers of its nodes show it.
 
 use crate::args::WantedNode;
-use crate::cluster::{Cluster, SETTINGS_FILE, suggestion};
+use crate::cluster::{SETTINGS_FILE, suggestion};
 use crate::exit::Failure;
+use crate::peers::Credentials;
 use crate::peers::{self, Answers, PeerError};
 use crate::protocol::{MemberReport, NodeReport, PeerRequest, Spare, TableReport, UNKNOWN_REQUEST};
 use crate::roster::Roster;
 use crate::settings::{Member, check_members};
 use interregnum_core::{NodeId, NodeSet};
-use interregnum_host::Keys;
 use std::collections::BTreeSet;
 
 /// The reason why a step cannot be taken.
@@ -19,7 +19,7 @@ pub(super) enum Obstacle {
 }
 
 pub(super) struct Survey<'c> {
-    pub(super) sender: (&'c Cluster, &'c Keys),
+    pub(super) sender: Credentials<'c>,
     /// The newest nodes that any answer has named.
     pub(super) roster: Roster,
     /// The answers to the last request, by address.
@@ -335,7 +335,7 @@ impl Survey<'_> {
         format!(
             "on its computer, stop the service, delete the folder {name}/generation-{}, run `regent join {name}={address}`, and \
              start the service again",
-            self.sender.0.settings.generation
+            self.sender.cluster.settings.generation
         )
     }
 

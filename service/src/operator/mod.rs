@@ -13,8 +13,18 @@ use crate::exit::Failure;
 use crate::protocol::{ClusterStatus, Request, Response};
 use crate::socket::LocalService;
 
-fn ask_status(service: &LocalService, asks_nodes: bool) -> Result<ClusterStatus, Failure> {
-    status_for(service, &Request::Status { asks_nodes, checks_data: false })
+/// The nodes whose reports a status includes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum StatusScope {
+    OwnNode,
+    AllNodes,
+}
+
+fn ask_status(service: &LocalService, scope: StatusScope) -> Result<ClusterStatus, Failure> {
+    status_for(
+        service,
+        &Request::Status { asks_nodes: scope == StatusScope::AllNodes, checks_data: false },
+    )
 }
 
 fn status_for(service: &LocalService, request: &Request) -> Result<ClusterStatus, Failure> {

@@ -6,6 +6,7 @@ use crate::args::{Format, StatusArgs};
 use crate::cluster::{Cluster, Place};
 use crate::exit::{self, Failure, Outcome};
 use crate::log;
+use crate::operator::StatusScope;
 use crate::protocol::{ClusterStatus, NodeState, NodeStatus, RoleStatus, UNWANTED};
 use crate::settings::Member;
 use crate::socket::LocalService;
@@ -16,7 +17,7 @@ pub(crate) fn status(place: &Place, args: &StatusArgs) -> Outcome {
     let service = LocalService::find(&cluster, place)?;
     let mut status = match args.wait_restartable {
         true => await_restartable(&service, cluster.settings.term, args.timeout)?,
-        false => ask_status(&service, true)?,
+        false => ask_status(&service, StatusScope::AllNodes)?,
     };
     if let Some(name) = args.role {
         status.roles.retain(|role| role.role == name.as_str());

@@ -96,14 +96,15 @@ fn serve_connection(
         Some(Request::Join { role, ticket, sent_at }) => {
             let clock_lag = sent_at.map(|sent_at| ClockLag::of_message(sent_at, now()));
             let caller = Caller { clock_lag, ..caller };
-            let ends = (&sender, &mut receiver);
-            parse_role(&role).and_then(|role| serve_program(shared, role, ticket, caller, ends))
+            parse_role(&role).and_then(|role| {
+                serve_program(shared, role, ticket, caller, &sender, &mut receiver)
+            })
         }
         Some(Request::Watch { .. }) if is_full => {
             Err(format!("the service has {MAX_CONNECTIONS} connections"))
         }
         Some(Request::Watch { role }) => parse_role(&role).map(|role| {
-            serve_watcher(shared, role, caller, (&sender, &mut receiver));
+            serve_watcher(shared, role, caller, &sender, &mut receiver);
             None
         }),
         Some(Request::Enter { ticket }) => enter_cgroup(shared, ticket, caller).map(accepted),
@@ -126,7 +127,8 @@ fn serve_program(
     role: RoleName,
     ticket: Option<Ticket>,
     caller: Caller,
-    (sender, receiver): (&Sender, &mut Receiver),
+    sender: &Sender,
+    receiver: &mut Receiver,
 ) -> Result<Option<Response>, String> {
     let Some(Ticket { part, life, .. }) = welcome(shared, role, ticket, caller, sender)? else {
         return Ok(Some(Response::Forgotten));
@@ -184,10 +186,10 @@ fn welcome(
         }
     };
     let mut state = shared.lock();
-    let Some(cgroup) = state.programs.connect((part, life), caller, sender) else {
+    let Some(cgroup) = state.programs.connect(part, life, caller, sender) else {
         return Ok(None);
     };
-    let standing = shared.standing(&state.table, (part, life), role, state.programs.is_drained());
+    let standing = shared.standing(&state.table, part, life, role, state.programs.is_drained());
     if let Some(program) = state.programs.get_mut(part, life) {
         program.standing = standing.clone();
     }
@@ -218,7 +220,8 @@ fn serve_watcher(
     shared: &Shared,
     role: RoleName,
     caller: Caller,
-    (sender, receiver): (&Sender, &mut Receiver),
+    sender: &Sender,
+    receiver: &mut Receiver,
 ) {
     let mut state = shared.lock();
     state

@@ -33,6 +33,7 @@ use crate::args::ServeArgs;
 use crate::cluster::{Cluster, Place, SETTINGS_FILE};
 use crate::election::{Election, duration, heartbeat};
 use crate::exit::{self, Failure, Outcome};
+use crate::peers::Credentials;
 use crate::program_file::ProgramFile;
 use crate::protocol::Spare;
 use crate::roster::Roster;
@@ -41,7 +42,7 @@ use crate::{address, log};
 use hooks::Hooks;
 use interregnum_core::ProcessId;
 use interregnum_core::leadership::RoleName;
-use interregnum_host::internal::fill_empty_slots;
+use interregnum_host::fill_empty_slots;
 use interregnum_host::{ClusterSettings, ConnectionCounters, Node, now};
 use kill_time::KillTimeFile;
 use programs::Programs;
@@ -59,19 +60,25 @@ pub(crate) fn serve(place: &Place, args: &ServeArgs) -> Outcome {
     let address = cluster.listening_address(&own)?;
     if args.check {
         start::check_room(&cluster, &own)?;
-        start::check_ports((&cluster, &keys), &own, address, args.metrics)?;
+        start::check_ports(
+            Credentials { cluster: &cluster, keys: &keys },
+            &own,
+            address,
+            args.metrics,
+        )?;
         start::check_data(&cluster, &own)?;
         log::result(format!("Node {name} can start, and would listen at {address}."));
         return Ok(exit::SUCCESS);
     }
     if start::is_without_id(&cluster, &own)? {
-        spare::await_id((&cluster, &keys), &own, address)?;
+        spare::await_id(Credentials { cluster: &cluster, keys: &keys }, &own, address)?;
     }
     let mut folder = start::open_data(&cluster, &own)?.with_synced_count();
     fill_empty_slots(
         &mut folder,
         silences::as_records(&cluster.log_folder(&name), cluster.number()),
     );
+    crate::export::name_behaviour(&cluster, &name)?;
     let node = folder.identity().process.node;
     let life = folder.life();
     let election = Election::new(node, cluster.founder_count(), cluster.settings.term);
@@ -89,7 +96,7 @@ pub(crate) fn serve(place: &Place, args: &ServeArgs) -> Outcome {
     file.roster.take_if(|roster| roster.cluster != cluster.number());
     let kill_time = KillTimeFile::open(&cluster.node_folder(&name))?;
     let programs = Programs::recover(file, kill_time.time, election.term, !args.no_cgroups);
-    let shared = Arc::new(Shared::new(cluster, (own, node, life), keys, host.control(), programs));
+    let shared = Arc::new(Shared::new(cluster, own, node, life, keys, host.control(), programs));
     let host = host.with_host_names(hooks::addresses(&shared.roster()));
     let supervisor = Arc::clone(&shared);
     thread::spawn(move || supervisor.supervise_programs());

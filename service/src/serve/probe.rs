@@ -1,10 +1,9 @@
 //! Tries if this node reaches the future members. Requests must be answered at once, so a thread does it.
 
-use crate::cluster::Cluster;
 use crate::peers;
+use crate::peers::Credentials;
 use crate::protocol::{MemberReport, PeerRequest};
 use crate::settings::Member;
-use interregnum_host::Keys;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::thread;
@@ -23,7 +22,7 @@ impl Probes {
     /// Starts the probe with this number, or adds its result to `report`.
     pub(super) fn answer(
         &self,
-        (cluster, keys): (&Cluster, &Keys),
+        Credentials { cluster, keys }: Credentials<'_>,
         number: u64,
         mut nodes: Vec<Member>,
         report: &mut MemberReport,
@@ -43,7 +42,11 @@ impl Probes {
         latest.truncate(MAX_PROBES);
         thread::spawn(move || {
             let addresses = nodes.iter().map(|node| &*node.address);
-            let answers = peers::ask_addresses((&cluster, &keys), addresses, &PeerRequest::Report);
+            let answers = peers::ask_addresses(
+                Credentials { cluster: &cluster, keys: &keys },
+                addresses,
+                &PeerRequest::Report,
+            );
             // An address such as 127.0.0.1 leads to another node on each computer.
             let name_at =
                 |address: &str| Some(&answers.reports.get(address)?.member.as_ref()?.name);

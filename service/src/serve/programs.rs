@@ -189,7 +189,8 @@ impl Programs {
     /// Makes this the connection of a program. Returns its cgroup, or `None` if the caller is not that program.
     pub(super) fn connect(
         &mut self,
-        (part, life): (NodePart, Life),
+        part: NodePart,
+        life: Life,
         caller: Caller,
         sender: &Sender,
     ) -> Option<Result<Cgroup, String>> {
@@ -266,7 +267,9 @@ impl Programs {
             let silence = now.since(program.heard_at);
             let is_overdue = !is_connected && silence > stored.term.times(2);
             if program.is_done || is_overdue || (is_gone && cgroup.is_some()) {
-                if let Some(cgroup) = cgroup {
+                // The guard is in the cgroup, and gets time to kill the descendants that have left it.
+                let is_guard_late = program.is_done || silence > beat(self.term).times(2);
+                if let Some(cgroup) = cgroup.filter(|_| is_guard_late) {
                     cgroup.kill();
                 }
                 if cgroup.is_none_or(Cgroup::is_empty) {

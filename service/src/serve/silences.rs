@@ -4,8 +4,8 @@
 
 use crate::election::Record;
 use interregnum_core::encoded::{checksum, decode, encode};
-use interregnum_core::internal::Silence;
 use interregnum_core::leadership::SessionId;
+use interregnum_core::leadership::service::silences::Silence;
 use interregnum_core::{DiskPlace, NodeId, Span};
 use std::collections::BTreeMap;
 use std::fs;

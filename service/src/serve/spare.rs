@@ -8,13 +8,14 @@ use super::start;
 use crate::cluster::Cluster;
 use crate::election::duration;
 use crate::exit::Failure;
+use crate::peers::Credentials;
 use crate::program_file::ProgramFile;
 use crate::protocol::{MemberReport, NodeReport, PeerRequest, Spare};
 use crate::roster::Roster;
 use crate::settings::Member;
 use crate::{init, log, peers};
 use interregnum_core::{NodeId, NodeSet, Span};
-use interregnum_host::{Keys, answer_calls};
+use interregnum_host::answer_calls;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::{fs, thread};
@@ -24,11 +25,11 @@ pub(super) const REMINDER_INTERVAL: Span = Span::secs(1);
 
 /// Answers requests until the spare has got an id, and creates its data folder.
 pub(super) fn await_id(
-    sender: (&Cluster, &Keys),
+    sender: Credentials<'_>,
     own: &Member,
     address: SocketAddr,
 ) -> Result<(), Failure> {
-    let (cluster, keys) = sender;
+    let Credentials { cluster, keys } = sender;
     let name = &own.name;
     let probes = Probes::default();
     let roster = ProgramFile::newest_roster(cluster)?;
@@ -88,7 +89,7 @@ fn create(cluster: &Cluster, own: &Member, id: NodeId, roster: Roster) -> Result
 /// Tells the members of a spare for as long as it waits, so that their status shows it. It learns of later members from
 /// their answers.
 pub(super) fn remind_members(
-    sender: (&Cluster, &Keys),
+    sender: Credentials<'_>,
     spare: Spare,
     mut roster: Roster,
     waits: impl Fn() -> bool,

@@ -3,6 +3,7 @@
 use super::kill_time::KillTimeFile;
 use crate::cluster::{Cluster, Place, SETTINGS_FILE};
 use crate::exit::Failure;
+use crate::peers::Credentials;
 use crate::program_file::ProgramFile;
 use crate::protocol::{PeerRequest, Request, Response};
 use crate::roster::Roster;
@@ -133,13 +134,13 @@ fn check_address(address: SocketAddr, has_port: bool) -> Result<(), Failure> {
 
 /// Tries the addresses of a node and of its metrics, from outside of its service, which may run.
 pub(super) fn check_ports(
-    sender: (&Cluster, &Keys),
+    sender: Credentials<'_>,
     own: &Member,
     address: SocketAddr,
     metrics: Option<SocketAddr>,
 ) -> Result<(), Failure> {
     let request = Request::Status { asks_nodes: false, checks_data: false };
-    let status = socket::ask(&sender.0.socket(&own.name), &request);
+    let status = socket::ask(&sender.cluster.socket(&own.name), &request);
     let is_listed = || {
         let Ok(Response::Status(status)) = &status else { return false };
         let listed = status.nodes.iter().find(|node| node.name == own.name);
@@ -161,11 +162,11 @@ pub(super) fn check_ports(
 
 /// Describes an edited address of another founder, if that node answers only at its old one. It may take seconds.
 pub(super) fn wrong_address(
-    sender: (&Cluster, &Keys),
+    sender: Credentials<'_>,
     own: &Member,
     roster: &Roster,
 ) -> Option<String> {
-    let place = Place { dir: Some(sender.0.folder.clone()), node: None };
+    let place = Place { dir: Some(sender.cluster.folder.clone()), node: None };
     let edited = Cluster::read(&place).ok()?.settings.nodes;
     // After a change of the members, the log has the addresses.
     if roster.era != 0 {

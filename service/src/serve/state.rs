@@ -12,6 +12,7 @@ use crate::cluster::Cluster;
 use crate::election::{duration, public_epoch};
 use crate::exit::Failure;
 use crate::log;
+use crate::peers::Credentials;
 use crate::program_file::ProgramFile;
 use crate::protocol::{
     Change, DrainOrder, NodeReport, NodeState, PeerRequest, Response, Standing, TableReport,
@@ -79,7 +80,9 @@ pub(super) struct Watcher {
 impl Shared {
     pub(super) fn new(
         cluster: Cluster,
-        (own, node, life): (Member, NodeId, Life),
+        own: Member,
+        node: NodeId,
+        life: Life,
         keys: Keys,
         control: NodeControl,
         programs: Programs,
@@ -119,8 +122,8 @@ impl Shared {
     }
 
     /// Returns what requests to other nodes need.
-    pub(super) const fn sender(&self) -> (&Cluster, &Keys) {
-        (&self.cluster, &self.keys)
+    pub(super) const fn sender(&self) -> Credentials<'_> {
+        Credentials { cluster: &self.cluster, keys: &self.keys }
     }
 
     /// Returns the reason why this node does not know the present leaders.
@@ -234,7 +237,7 @@ impl Shared {
         self.log_node_states(state, now);
         for (part, life, program) in state.programs.iter_mut() {
             let Some((role, sender)) = program.role.zip(program.sender.as_ref()) else { continue };
-            let mut standing = self.standing(&state.table, (part, life), role, is_drained);
+            let mut standing = self.standing(&state.table, part, life, role, is_drained);
             // A program that has a deadline has led since before the service restarted, and keeps running.
             if may_be_drained && !is_drained && program.kill_at.is_none() {
                 standing.is_drained = true;
@@ -275,7 +278,8 @@ impl Shared {
     pub(super) fn standing(
         &self,
         table: &Table,
-        (part, life): (NodePart, Life),
+        part: NodePart,
+        life: Life,
         role: RoleName,
         is_drained: bool,
     ) -> Standing {

@@ -82,7 +82,7 @@ fn the_promise_holds_under_random_faults() {
         .further_faults([ChaosKind::FullDisk])
         .assumes_clocks(drift, WallClocks::MayStep)
         // Episodes of faults are measured in round trips and syncs. With faster disks, few would outlast a term.
-        .scenario(|scenario| scenario.disks.sync.mean.0 = Span::millis(8))
+        .edit_scenario(move |scenario| scenario.disks.sync.mean.0 = Span::millis(8))
         .lasting(FAULT_TIME)
         .assert_holds(first..first + 1);
 }

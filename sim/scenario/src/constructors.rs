@@ -2,13 +2,13 @@
 
 use super::fault::*;
 use super::{Delay, Duration, Ratio, Scenario, Target};
-use interregnum_core::Span;
+use interregnum_core::{NodeId, NodeSet, Span};
 
 impl Scenario {
     /// Returns a scenario without faults, of five nodes unless [`Scenario::cluster`] says otherwise.
     ///
     /// ```
-    /// use interregnum_core::Span;
+    /// use interregnum_core::{NodeId, NodeSet, Span};
     /// use interregnum_scenario::{Fault, Scenario, Target};
     ///
     /// let mut scenario = Scenario::new("paxos");
@@ -33,9 +33,11 @@ impl Scenario {
             network: Default::default(),
             disks: Default::default(),
             clocks: Default::default(),
+            script: None,
             duration: None,
             faults: Vec::new(),
             chaos: None,
+            rare_paths: None,
             beyond: Vec::new(),
             explore: None,
             choices: None,
@@ -49,6 +51,18 @@ impl Scenario {
 impl From<u8> for Target {
     fn from(node: u8) -> Self {
         Self::Node { node, part: None }
+    }
+}
+
+impl From<NodeId> for Target {
+    fn from(node: NodeId) -> Self {
+        node.0.into()
+    }
+}
+
+impl From<NodeSet> for Target {
+    fn from(nodes: NodeSet) -> Self {
+        Self::Nodes(nodes.iter().map(|node| node.0).collect())
     }
 }
 
@@ -67,13 +81,13 @@ const fn exactly(time: Span) -> Delay {
     Delay { min: Duration(time), mean: Duration(time), max: Some(Duration(time)) }
 }
 
-/// Defines a constructor for each row. It sets one field of [`Fault`], whose documentation describes the fault.
+/// Defines a constructor for each row. The documentation of its kind describes the fault.
 macro_rules! constructors {
-    ($($name:ident($($parameter:ident: $Type:ty),*) => $field:ident: $details:expr;)*) => {$(
-        #[doc = concat!("Returns a fault of the kind [`", stringify!($field), "`](Fault#structfield.", stringify!($field), ").")]
+    ($($name:ident($($parameter:ident: $Type:ty),*) => $Kind:ident: $details:expr;)*) => {$(
+        #[doc = concat!("Returns a fault of the kind [`ChaosKind::", stringify!($Kind), "`].")]
         #[must_use]
         pub fn $name($($parameter: $Type),*) -> Self {
-            Self { $field: Some($details), ..Self::default() }
+            FaultKind::$Kind($details).into()
         }
     )*};
 }
@@ -81,52 +95,54 @@ macro_rules! constructors {
 /// Faults begin at once and last until the calm phase, unless [`Fault::at`] and [`Fault::lasting`] say otherwise.
 impl Fault {
     constructors! {
-        crash(target: Target) => crash: Crash { target, after_effects: None };
-        power_loss(target: Target) => power_loss: PowerLoss { target, after_effects: None };
-        pause(target: Target) => pause: Pause { target, after_effects: None, clock_stops: false };
-        isolate(target: Target) => partition: Partition { isolate: Some(target), ..Partition::default() };
-        partition(groups: Vec<Target>) => partition: Partition { groups: Some(groups), ..Partition::default() };
+        crash(target: Target) => Crash: Crash { target, after_effects: None };
+        power_loss(target: Target) => PowerLoss: PowerLoss { target, after_effects: None };
+        pause(target: Target) => Pause: Pause { target, after_effects: None, clock_stops: false };
+        isolate(target: Target) => Partition: Partition { isolate: Some(target), ..Partition::default() };
+        partition(groups: Vec<Target>) => Partition: Partition { groups: Some(groups), ..Partition::default() };
         loss(target: Target, percent: u32) =>
-            loss: MessageShare { ratio: share(percent), target: Some(target), only: None };
+            Loss: MessageShare { ratio: share(percent), target: Some(target), only: None };
         duplication(target: Target, percent: u32) =>
-            duplication: MessageShare { ratio: share(percent), target: Some(target), only: None };
+            Duplication: MessageShare { ratio: share(percent), target: Some(target), only: None };
         delay(target: Target, extra: Span) =>
-            delay: SlowMessages { extra: exactly(extra), target: Some(target), only: None };
+            Delay: SlowMessages { extra: exactly(extra), target: Some(target), only: None };
         hold(target: Target, percent: u32, extra: Span) =>
-            hold: HeldMessages { ratio: share(percent), extra: exactly(extra), target: Some(target), only: None };
-        clog(target: Target) => clog: CloggedLinks { target: Some(target), only: None };
-        slow(target: Target, times: u16) => slow: SlowNodes { target, times };
-        clock_rate(target: Target, ppm: i32) => clock_rate: ClockRate { target, ppm };
+            Hold: HeldMessages { ratio: share(percent), extra: exactly(extra), target: Some(target), only: None };
+        clog(target: Target) => Clog: CloggedLinks { target: Some(target), only: None };
+        throttle(target: Target, bits_per_second: u64) =>
+            Throttle: ThrottledLinks { bandwidth: crate::Bandwidth(bits_per_second), target: Some(target), only: None };
+        slow(target: Target, times: u16) => Slow: SlowNodes { target, times, per_message: None };
+        clock_rate(target: Target, ppm: i32) => ClockRate: ClockRate { target, ppm };
         clock_step(target: Target, forward: Span) =>
-            clock_step: ClockStep { target, forward: Some(Duration(forward)), back: None };
+            ClockStep: ClockStep { target, forward: Some(Duration(forward)), back: None };
         clock_step_back(target: Target, back: Span) =>
-            clock_step: ClockStep { target, forward: None, back: Some(Duration(back)) };
+            ClockStep: ClockStep { target, forward: None, back: Some(Duration(back)) };
         torn_write(target: Target) =>
-            torn_write: TornWrite { target, records: None, ratio: Ratio::ONE, after_effects: None };
+            TornWrite: TornWrite { target, records: None, ratio: Ratio::ONE, after_effects: None };
         rot(target: Target, percent: u32) =>
-            rot: DamagedRecords { target, records: None, slots: None, highest: None, ratio: share(percent) };
+            Rot: DamagedRecords { target, records: None, slots: None, highest: None, ratio: share(percent) };
         bad_sector(target: Target, percent: u32) =>
-            bad_sector: DamagedRecords { target, records: None, slots: None, highest: None, ratio: share(percent) };
+            BadSector: DamagedRecords { target, records: None, slots: None, highest: None, ratio: share(percent) };
         disk_error(target: Target, percent: u32) =>
-            disk_error: DiskErrors { target, ratio: share(percent), only: None, from: None };
-        full_disk(target: Target) => full_disk: AffectedDisks { target };
-        slow_disk(target: Target, extra: Span) => slow_disk: SlowDisk { target, extra: exactly(extra), from: None };
-        hung_disk(target: Target) => hung_disk: UnavailableDisks { target, from: None };
-        dead_disk(target: Target) => dead_disk: UnavailableDisks { target, from: None };
-        blank_disk(target: Target) => blank_disk: AffectedDisks { target };
+            DiskError: DiskErrors { target, ratio: share(percent), only: None, from: None };
+        full_disk(target: Target) => FullDisk: AffectedDisks { target };
+        slow_disk(target: Target, extra: Span) => SlowDisk: SlowDisk { target, extra: exactly(extra), from: None };
+        hung_disk(target: Target) => HungDisk: UnavailableDisks { target, from: None };
+        dead_disk(target: Target) => DeadDisk: UnavailableDisks { target, from: None };
+        blank_disk(target: Target) => BlankDisk: AffectedDisks { target };
         lost_write(target: Target, percent: u32) =>
-            lost_write: FaultyDisks { target, ratio: share(percent), records: None, from: None };
+            LostWrite: FaultyDisks { target, ratio: share(percent), records: None, from: None };
         misdirected_write(target: Target, percent: u32) =>
-            misdirected_write: FaultyDisks { target, ratio: share(percent), records: None, from: None };
+            MisdirectedWrite: FaultyDisks { target, ratio: share(percent), records: None, from: None };
         stale_read(target: Target, percent: u32) =>
-            stale_read: FaultyDisks { target, ratio: share(percent), records: None, from: None };
+            StaleRead: FaultyDisks { target, ratio: share(percent), records: None, from: None };
     }
 
     /// Returns a fault that lets clients give up their writes, and only read. The target is a client, or [`Target::All`] for
     /// all clients.
     #[must_use]
     pub fn reads_only(clients: Target) -> Self {
-        NamedKind::ReadsOnly.on(clients, 100)
+        Self::special(ChaosKind::ReadsOnly, clients, 100)
     }
 
     /// Limits a `loss`, `duplication`, `delay`, `hold` or `clog` to one class of messages. Unless the system names its own
@@ -138,26 +154,11 @@ impl Fault {
     #[track_caller]
     pub fn of_class(mut self, class: &str) -> Self {
         let kind = self.label();
-        let is_basic = self.named_kind().is_none();
-        match self.message_filter_mut() {
-            Some(only) if is_basic => only.get_or_insert_default().class = Some(class.to_owned()),
-            _ => panic!("a fault `{kind}` cannot be limited to a class of messages"),
+        match self.kind.message_filter_mut() {
+            Some(only) => only.get_or_insert_default().class = Some(class.to_owned()),
+            None => panic!("a fault `{kind}` cannot be limited to a class of messages"),
         }
         self
-    }
-
-    /// Returns the field `only` of a fault of messages.
-    #[doc(hidden)]
-    pub const fn message_filter_mut(&mut self) -> Option<&mut Option<MessageFilter>> {
-        match self {
-            Self { loss: Some(share), .. } | Self { duplication: Some(share), .. } => {
-                Some(&mut share.only)
-            }
-            Self { delay: Some(delay), .. } => Some(&mut delay.only),
-            Self { hold: Some(hold), .. } => Some(&mut hold.only),
-            Self { clog: Some(clog), .. } => Some(&mut clog.only),
-            _ => None,
-        }
     }
 
     /// Sets the time at which the fault begins, from the start of the run.
@@ -179,7 +180,8 @@ impl Fault {
     }
 
     fn at_seam(self, side: SeamSide, seam: &str) -> Self {
-        let when = SeamTrigger { seam: seam.to_owned(), side, nth: 1, within: None };
+        let when =
+            SeamTrigger { seam: seam.to_owned(), side, nth: 1, within: None, reached_by: None };
         Self { when: Some(when), ..self }
     }
 

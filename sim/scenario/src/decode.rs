@@ -285,7 +285,7 @@ impl<'de> de::Deserializer<'de> for ValueDeserializer<'_> {
 
 /// Lets lists of kinds spell a kind as `faults` does. Aliases would appear a second time in each hint.
 fn usual_spelling<'t>(type_name: &str, variants: &[&'t str], text: &'t str) -> &'t str {
-    if !["ChaosKind", "AnyKind"].contains(&type_name) {
+    if type_name != "ChaosKind" {
         return text;
     }
     let with_hyphens = text.replace('_', "-");

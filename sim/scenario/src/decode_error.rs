@@ -57,9 +57,18 @@ impl fmt::Display for DecodeError {
     }
 }
 
+/// Separates the message from the help in the error of a type that checks its own content.
+pub(crate) const BEFORE_HELP: &str = "; help: ";
+
 impl de::Error for DecodeError {
     fn custom<T: fmt::Display>(message: T) -> Self {
-        Self::new(MistakeKind::Other { message: message.to_string(), help: None })
+        // Serde passes on nothing but one text.
+        let text = message.to_string();
+        let (message, help) = match text.split_once(BEFORE_HELP) {
+            Some((message, help)) => (message.to_owned(), Some(help.to_owned())),
+            None => (text, None),
+        };
+        Self::new(MistakeKind::Other { message, help })
     }
 
     fn invalid_type(found: Unexpected<'_>, expected: &dyn Expected) -> Self {

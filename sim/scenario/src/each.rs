@@ -5,14 +5,15 @@
 use crate::{Cluster, Fault, Target};
 use interregnum_core::{NodeId, NodeSet};
 use serde::Deserialize as _;
-use serde_json::{Value, json};
+use serde_json::json;
+use std::collections::BTreeSet;
 
 /// The way in which a repeated fault is spread over nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Spread {
     /// Every node gets its own series of the fault.
     Each,
-    /// Every node gets the fault once, in the order of their numbers, as in a rolling restart.
+    /// Every node gets the fault once, in the order in which the target lists them, as in a rolling restart.
     InTurn,
 }
 
@@ -37,9 +38,9 @@ impl Spread {
 /// inner value that is no target.
 #[must_use]
 pub fn spread_of(fault: &Fault, roles: &[&str]) -> Option<(Spread, Result<Target, String>)> {
-    let target = match &fault.partition {
+    let target = match fault.as_partition() {
         Some(partition) => partition.isolate.as_ref()?,
-        None => fault.fault_kind()?.target()?,
+        None => fault.kind.target()?,
     };
     match target {
         Target::Named(word) => Some((Spread::named(word, roles)?, Ok(Target::All))),
@@ -51,40 +52,41 @@ pub fn spread_of(fault: &Fault, roles: &[&str]) -> Option<(Spread, Result<Target
     }
 }
 
-/// Returns the nodes of a target within `each` or `in-turn`, or `None` if they are not known before the run. `kind` returns the nodes of a
+/// Returns the nodes of a target within `each` or `in-turn` in their order, or `None` if they are not known before the run. `kind` returns the nodes of a
 /// kind by its name.
 #[must_use]
 pub fn nodes_of_each(
     target: &Target,
     cluster: &Cluster,
     kind: &dyn Fn(&str) -> Option<NodeSet>,
-) -> Option<NodeSet> {
-    let listed = |nodes: &[u8]| {
-        nodes.iter().filter(|node| **node < NodeSet::CAPACITY).copied().map(NodeId).collect()
-    };
+) -> Option<Vec<NodeId>> {
+    let mut nodes = Vec::new();
     match target {
-        Target::All => Some(NodeSet::first(cluster.nodes.min(NodeSet::CAPACITY))),
-        Target::Group(name) => Some(listed(cluster.groups.get(name).map_or(&[], Vec::as_slice))),
-        Target::Node { node, part: None } => Some(listed(&[*node])),
-        Target::Nodes(nodes) => Some(listed(nodes)),
-        Target::Named(word) => kind(word),
-        Target::Together(targets) => {
-            let mut nodes = NodeSet::EMPTY;
-            for target in targets {
-                nodes = nodes.union(nodes_of_each(target, cluster, kind)?);
-            }
-            Some(nodes)
+        Target::All => nodes.extend((0..cluster.nodes).map(NodeId)),
+        Target::Group(name) => {
+            nodes.extend(cluster.groups.get(name).into_iter().flatten().copied().map(NodeId));
         }
-        _ => None,
+        Target::Node { node, part: None } => nodes.push(NodeId(*node)),
+        Target::Nodes(listed) => nodes.extend(listed.iter().copied().map(NodeId)),
+        Target::Named(word) => nodes.extend(kind(word)?.iter()),
+        Target::Together(targets) => {
+            for target in targets {
+                nodes.extend(nodes_of_each(target, cluster, kind)?);
+            }
+        }
+        _ => return None,
     }
+    let mut known = BTreeSet::new();
+    nodes.retain(|node| node.0 < NodeSet::CAPACITY && known.insert(*node));
+    Some(nodes)
 }
 
 /// Returns the same fault with one node as its target.
 #[must_use]
 pub fn for_one_node(fault: &Fault, node: NodeId) -> Fault {
     // Only the form in a file has the target of every kind at the same place.
-    let mut file: Value = serde_json::from_str(&fault.to_string()).unwrap_or_default();
-    let field = if fault.partition.is_some() { "isolate" } else { "target" };
-    file[fault.field_in_file()][field] = json!({ "node": node.0 });
+    let mut file = json!(fault);
+    let field = if fault.as_partition().is_some() { "isolate" } else { "target" };
+    file[fault.field()][field] = json!({ "node": node.0 });
     serde_json::from_value(file).unwrap_or_else(|_| fault.clone())
 }

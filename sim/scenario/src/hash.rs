@@ -1,6 +1,6 @@
 //! The hash that identifies a scenario.
 
-use super::{ChaosLimits, ExpectedResult, Scenario};
+use super::{ChaosLimits, ExpectedResult, Scenario, migration};
 use interregnum_core::Fingerprint;
 use serde_json::{Value, json};
 
@@ -12,20 +12,12 @@ use serde_json::{Value, json};
 ///
 /// The hash is over canonical JSON: with defaults filled in, quantities in their shortest form, fields sorted by name
 /// and no white space.
-///
-/// # Panics
-/// Never, because a scenario can always be written as JSON.
 #[must_use]
 pub fn scenario_hash(scenario: &Scenario) -> Fingerprint {
-    let mut value = serde_json::to_value(scenario).expect("a scenario is JSON");
+    let mut value = migration::hashed_form(scenario);
     if let Value::Object(fields) = &mut value {
         for name in ["title", "why", "expect", "explore", "seed", "$schema"] {
             fields.remove(name);
-        }
-        fields.insert("cluster".to_owned(), json!(scenario.cluster));
-        fields.insert("clocks".to_owned(), json!(scenario.clocks));
-        for key in scenario.given_defaults() {
-            fields.insert(key.to_owned(), Value::Bool(true));
         }
         if is_ended_by_expectation(scenario) {
             let expect = &scenario.expect;

@@ -2,10 +2,8 @@
 
 use super::Scenario;
 use super::document::{Document, byte_range};
-use super::fault::FaultInFile;
-use super::file_form::ScenarioInFile;
 use super::located_mistake::LocatedMistake;
-use super::reader::utf8_text;
+use super::reader::text_of_file;
 use jsonc_parser::ast::Value;
 use jsonc_parser::common::Ranged;
 
@@ -22,7 +20,8 @@ const MAX_LINE_WIDTH: usize = 100;
 /// # Errors
 /// The file is not JSON.
 pub fn format_json(file: &[u8]) -> Result<String, LocatedMistake> {
-    let document = Document::parse(utf8_text(file)?)?;
+    let text = text_of_file(file)?;
+    let document = Document::parse(&text)?;
     let mut formatter = Formatter { text: document.text, output: String::new() };
     match &document.root {
         Value::Object(_) | Value::Array(_) => formatter.write_on_lines(&document.root, 0),
@@ -34,8 +33,7 @@ pub fn format_json(file: &[u8]) -> Result<String, LocatedMistake> {
 /// Returns the file of a scenario.
 #[must_use]
 pub fn to_formatted_json(scenario: &Scenario) -> String {
-    let file = ScenarioInFile::<FaultInFile>::from(scenario.clone());
-    let text = serde_json::to_string(&file).unwrap_or_default();
+    let text = serde_json::to_string(scenario).unwrap_or_default();
     format_json(text.as_bytes()).unwrap_or(text)
 }
 

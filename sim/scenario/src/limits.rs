@@ -1,18 +1,12 @@
 //! The limits in `expect.at_least` and `expect.at_most`, each with its unit.
-//!
-//! The maps of [`Expectation`] have room only for a number. So a time or a share is stored under a key that begins with
-//! its unit. Only this module knows those keys, and no file contains them.
 
 use crate::{Duration, Expectation, Ratio, path_step};
 use interregnum_core::Span;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::fmt;
 
-const TIME_PREFIX: &str = "$ns:";
-const SHARE_PREFIX: &str = "$ppm:";
 const EXPECTED: &str = "a whole number, a time such as \"5s\", or a share such as \"90%\"";
 
 /// The side from which a limit applies.
@@ -100,12 +94,11 @@ impl Limit<'_> {
 
 impl Expectation {
     /// Returns the entries of `at_least`, and then those of `at_most`.
-    #[doc(hidden)]
     #[must_use]
     pub fn limits(&self) -> Vec<Limit<'_>> {
         let mut limits = Vec::new();
         for (bound, entries) in [(Bound::AtLeast, &self.at_least), (Bound::AtMost, &self.at_most)] {
-            for (name, amount) in decode_entries(entries) {
+            for (name, &amount) in entries {
                 limits.push(Limit { bound, name, amount });
             }
         }
@@ -113,55 +106,12 @@ impl Expectation {
     }
 
     /// Removes the limits for which `is_kept` returns false.
-    #[doc(hidden)]
     pub fn retain_limits(&mut self, is_kept: impl Fn(Limit<'_>) -> bool) {
         let fields = [(Bound::AtLeast, &mut self.at_least), (Bound::AtMost, &mut self.at_most)];
         for (bound, entries) in fields {
-            entries.retain(|key, number| {
-                let (name, amount) = decode(key, *number);
-                is_kept(Limit { bound, name, amount })
-            });
+            entries.retain(|name, amount| is_kept(Limit { bound, name, amount: *amount }));
         }
     }
-}
-
-fn decode(key: &str, number: u64) -> (&str, Amount) {
-    if let Some(name) = key.strip_prefix(TIME_PREFIX) {
-        (name, Amount::Time(Span::nanos(number)))
-    } else if let Some(name) = key.strip_prefix(SHARE_PREFIX) {
-        (name, Amount::Share(Ratio::ppm(u32::try_from(number).unwrap_or(u32::MAX))))
-    } else {
-        (key, Amount::Count(number))
-    }
-}
-
-fn decode_entries(entries: &BTreeMap<String, u64>) -> BTreeMap<&str, Amount> {
-    entries.iter().map(|(key, number)| decode(key, *number)).collect()
-}
-
-pub(crate) fn serialize<S: Serializer>(
-    entries: &BTreeMap<String, u64>,
-    serializer: S,
-) -> Result<S::Ok, S::Error> {
-    decode_entries(entries).serialize(serializer)
-}
-
-pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
-    deserializer: D,
-) -> Result<BTreeMap<String, u64>, D::Error> {
-    let mut entries = BTreeMap::new();
-    for (name, amount) in BTreeMap::<String, Amount>::deserialize(deserializer)? {
-        if decode(&name, 0).0 != name {
-            return Err(de::Error::custom(format!("unknown count `{}`", name.escape_debug())));
-        }
-        let prefix = match amount {
-            Amount::Count(_) => "",
-            Amount::Time(_) => TIME_PREFIX,
-            Amount::Share(_) => SHARE_PREFIX,
-        };
-        entries.insert(format!("{prefix}{name}"), amount.number());
-    }
-    Ok(entries)
 }
 
 impl Serialize for Amount {
@@ -228,14 +178,14 @@ mod tests {
         let expect = Expectation::deserialize(&file).unwrap();
         let amounts = Vec::from_iter(expect.limits().iter().map(|it| it.amount.number()));
         assert_eq!(amounts, [995_000, 2, 1_500_000_000]);
-        assert_eq!(expect.at_most["crashed"], 2);
+        assert_eq!(expect.at_most["crashed"], Amount::Count(2));
         let written = Expectation::deserialize(json!(expect)).unwrap();
         assert_eq!(written.limits(), expect.limits());
     }
 
     #[test]
-    fn other_values_and_the_keys_of_units_are_refused() {
-        for entry in [json!({ "a": "5" }), json!({ "a": "101%" }), json!({ "$ns:a": 5 })] {
+    fn other_values_are_refused() {
+        for entry in [json!({ "a": "5" }), json!({ "a": "101%" })] {
             assert!(Expectation::deserialize(json!({ "at_most": entry })).is_err(), "{entry}");
         }
     }

@@ -1,6 +1,6 @@
 //! A mistake in a scenario file as plain data. The crate for reports formats it.
 
-use crate::NamedKind;
+use crate::ChaosKind;
 use std::ops::Range;
 
 /// The largest number of mistakes that are reported for one file.
@@ -70,7 +70,7 @@ pub fn nearest_name<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) ->
             let other = candidate.to_lowercase().replace('_', "-");
             let mut distance = strsim::damerau_levenshtein(&normalized, &other);
             // Rust tests and Linux have this other name for the fault.
-            if normalized == "sigterm" && other == NamedKind::SignalTerm.name() {
+            if normalized == "sigterm" && other == ChaosKind::SignalTerm.name() {
                 distance = 1;
             }
             (distance, candidate)

@@ -1,7 +1,7 @@
 //! Changes of members. An operator makes them, so they are a part of the workload: `workload.members`.
 
 use crate::{Duration, Mistake, Scenario, Target, decode_settings, is_default};
-use interregnum_core::{NodeSet, Span};
+use interregnum_core::{NodeId, NodeSet, Span};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, json};
@@ -12,8 +12,11 @@ use serde_json::{Map, json};
 #[non_exhaustive]
 #[doc(alias = "reconfiguration")]
 pub struct Members {
-    /// The number of nodes that run from the start, but are no members yet. They are the last ones of `cluster.nodes`.
+    /// The number of nodes that run from the start, but are no members yet. They are the last ones of `among`.
     pub spares: u8,
+    /// The nodes that are members or spares, if only one kind of nodes changes its members. By default, all nodes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub among: Option<Vec<u8>>,
     /// The changes to make. Unless it is `optional`, one without an effect makes the run inconclusive.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<MemberChange>,
@@ -88,10 +91,10 @@ impl Members {
         Ok(members)
     }
 
-    /// Returns the number of spares that no change can add. They are the last nodes.
+    /// Returns the number of the cluster's last nodes that are spares, and that no change can add.
     #[must_use]
     pub fn unused_spares(&self) -> u8 {
-        let spares = if self.random > 0 { 0 } else { self.spares };
+        let spares = if self.random > 0 || self.among.is_some() { 0 } else { self.spares };
         self.changes.iter().fold(spares, |rest, change| rest.saturating_sub(change.add))
     }
 }
@@ -145,10 +148,26 @@ impl Scenario {
         is_default(&Members { changeable: None, ..self.members() })
     }
 
-    /// Returns the members at the start: all nodes but the spares.
+    /// Returns the nodes that can be members. With kinds of nodes, these are the nodes of one kind.
+    #[must_use]
+    pub fn possible_members(&self) -> NodeSet {
+        let all = NodeSet::first(self.cluster.nodes);
+        let Some(among) = self.members().among else { return all };
+        all.iter().filter(|NodeId(node)| among.contains(node)).collect()
+    }
+
+    /// Returns the members at the start: all possible ones but the spares.
     #[must_use]
     pub fn founders(&self) -> NodeSet {
-        NodeSet::first(self.cluster.nodes.saturating_sub(self.members().spares))
+        let possible = self.possible_members();
+        let count = possible.len().saturating_sub(self.members().spares.into());
+        possible.iter().take(count as usize).collect()
+    }
+
+    /// Returns the nodes that are no members at the start, but can become members.
+    #[must_use]
+    pub fn spares(&self) -> NodeSet {
+        self.possible_members().difference(self.founders())
     }
 
     /// Returns the number of listed faults and changes of members.

@@ -146,7 +146,7 @@ const EXPECTED_RATIO: &str = "a share such as \"1%\", \"0.5%\" or \"250ppm\", at
 const MAX_DURATION: Span = Span::secs(100 * 366 * 24 * 3600);
 
 /// The reason why a number is refused.
-enum NumberError {
+pub(crate) enum NumberError {
     /// The text is not a decimal number, or not a multiple of the smallest unit.
     Malformed,
     /// The number is too large.
@@ -155,7 +155,7 @@ enum NumberError {
 
 /// Converts `digits[.digits]` to a multiple of `unit`. Fails if the result is not exact. For example, `1.5` with a unit
 /// of 1000 gives 1500.
-fn parse_decimal(number: &str, unit: u64) -> Result<u64, NumberError> {
+pub(crate) fn parse_decimal(number: &str, unit: u64) -> Result<u64, NumberError> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let is_digits = |text: &str| text.bytes().all(|b| b.is_ascii_digit());
     if whole.is_empty() || !is_digits(whole) || !is_digits(fraction) || number.ends_with('.') {
@@ -178,7 +178,7 @@ fn parse_decimal(number: &str, unit: u64) -> Result<u64, NumberError> {
     Ok(value)
 }
 
-fn split_unit(text: &str) -> (&str, &str) {
+pub(crate) fn split_unit(text: &str) -> (&str, &str) {
     let text = text.trim();
     let unit_start = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
     (&text[..unit_start], text[unit_start..].trim_start())
@@ -212,7 +212,7 @@ impl FromStr for Duration {
     }
 }
 
-fn unit_named(name: &str) -> Option<Span> {
+pub(crate) fn unit_named(name: &str) -> Option<Span> {
     Some(match name {
         "ns" => Span::nanos(1),
         // The micro sign and the Greek letter look the same.
@@ -328,6 +328,8 @@ macro_rules! impl_text_format {
         }
     };
 }
+pub(crate) use impl_text_format;
+
 impl_text_format!(Duration, EXPECTED_DURATION, DURATION_PATTERN, "string");
 impl_text_format!(Ratio, EXPECTED_RATIO, r"^\s*[0-9]+(\.[0-9]+)?\s*(%|ppm)$", "string");
 impl_text_format!(

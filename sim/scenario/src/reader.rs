@@ -3,9 +3,10 @@
 use super::decode::{Corrections, decode};
 use super::document::{Document, LookupResult, byte_range, is_key_of, underlined_range};
 use super::located_mistake::{LocatedMistake, MAX_MISTAKES};
-use super::{Mistake, NamedKind, Scenario};
+use super::{Mistake, Scenario, migration};
 use jsonc_parser::ast::Value;
 use jsonc_parser::common::Ranged;
+use std::borrow::Cow;
 
 /// The size of the largest accepted scenario file, in bytes.
 pub const MAX_FILE_BYTES: usize = 1 << 20;
@@ -20,18 +21,20 @@ pub struct ScenarioReader<'t> {
 }
 
 impl<'t> ScenarioReader<'t> {
-    /// Parses the bytes of a scenario file. Time and memory are limited for any input.
+    /// Parses the text of a scenario file. Time and memory are limited for any input.
     ///
     /// # Errors
     /// Fails if the file is not JSON.
-    pub fn parse(file: &'t [u8]) -> Result<Self, LocatedMistake> {
-        let document = Document::parse(utf8_text(file)?)?;
+    pub fn parse(text: &'t str) -> Result<Self, LocatedMistake> {
+        let document = Document::parse(text)?;
         Ok(Self { document, corrections: Corrections::default(), mistakes: Vec::new() })
     }
 
     /// Decodes the scenario. Returns `None` if the mistakes leave nothing to check.
     pub fn decode(&mut self) -> Option<Scenario> {
-        self.decode_as()
+        let mut scenario = self.decode_as()?;
+        migration::read_finding(&mut scenario, |name| !self.lacks(name));
+        Some(scenario)
     }
 
     /// Like [`Self::decode`], for another file that has `"version": 1`.
@@ -123,6 +126,12 @@ impl<'t> ScenarioReader<'t> {
         })
     }
 
+    fn has_skipped_fault(&self) -> bool {
+        let faults = self.root_field("faults").and_then(Value::as_array);
+        let mut faults = faults.into_iter().flat_map(|faults| &faults.elements);
+        faults.any(|fault| self.corrections.skipped.contains(&fault.start()))
+    }
+
     /// Adds warnings to a valid file. Finding a place takes time, so those that would not be shown are dropped first.
     pub fn add_warnings(&mut self, warnings: Vec<Mistake>) {
         for warning in warnings.into_iter().take(MAX_MISTAKES) {
@@ -130,35 +139,13 @@ impl<'t> ScenarioReader<'t> {
         }
     }
 
-    /// Checks name the fields of a `Fault`. If the file has such a field in another place, returns the path there.
-    fn path_in_file(&self, path: &str) -> Option<String> {
-        let (index, within_fault) = path.strip_prefix("faults[")?.split_once("].")?;
-        for (object, field) in [("when", "reached_by"), ("slow", "per_message")] {
-            let nested = format!("faults[{index}].{object}.{field}");
-            if let Some(rest) = within_fault.strip_prefix(field)
-                && !self.lacks(&nested)
-            {
-                return Some(nested + rest);
-            }
-        }
-        for kind in NamedKind::ALL {
-            let Some(rest) = within_fault.strip_prefix(kind.carrier().field()) else { continue };
-            let named = format!("faults[{index}].{}", kind.field());
-            let lookup = self.document.look_up(&named, &self.corrections.skipped);
-            if lookup.missing.is_none() && lookup.value.as_object().is_some() {
-                return Some(named + NamedKind::path_in_file(rest));
-            }
-        }
-        None
-    }
-
     /// Adds a mistake by its path, unless a mistake at the same place is already known.
-    pub fn add(&mut self, mut mistake: Mistake) {
-        if let Some(path) = self.path_in_file(&mistake.path) {
-            mistake.path = path;
-        }
+    pub fn add(&mut self, mistake: Mistake) {
         let lookup = self.document.look_up(&mistake.path, &self.corrections.skipped);
-        if !is_consequence(&lookup, &self.corrections) {
+        // The faults after a skipped one have other numbers.
+        let may_name_fault = mistake.path.ends_with(".fault") || mistake.path.ends_with(".seam");
+        let is_unsure = may_name_fault && self.has_skipped_fault();
+        if !is_unsure && !is_consequence(&lookup, &self.corrections) {
             // Users choose the keys of these maps, so a mistake there is about the key.
             let maps_with_own_keys = ["expect.at_least", "expect.at_most", "explore.at_least"];
             let is_about_key = maps_with_own_keys.iter().any(|map| mistake.path.starts_with(map));
@@ -204,20 +191,25 @@ fn is_consequence(lookup: &LookupResult<'_, '_>, corrections: &Corrections) -> b
     }
 }
 
-/// Returns the text of a file, without a byte order mark.
-pub(crate) fn utf8_text(file: &[u8]) -> Result<&str, LocatedMistake> {
-    let unreadable = |offset: usize, message: String, help: &str| {
-        let valid_text = String::from_utf8_lossy(&file[..offset.min(file.len())]);
-        LocatedMistake::new(&valid_text, offset..offset, String::new(), message)
+/// Returns the text of a file in UTF-8, or in UTF-16 with a byte order mark.
+///
+/// # Errors
+/// Fails if the file is too large, or has bytes that are no text.
+pub fn text_of_file(file: &[u8]) -> Result<Cow<'_, str>, LocatedMistake> {
+    let unreadable = |before: &str, message: String, help: &str| {
+        let offset = before.len();
+        LocatedMistake::new(before, offset..offset, String::new(), message)
             .with_help(Some(help.to_owned()))
     };
     if file.len() > MAX_FILE_BYTES {
         let message = format!("the file is larger than {MAX_FILE_BYTES} bytes");
-        return Err(unreadable(0, message, "is this the file that was meant?"));
+        return Err(unreadable("", message, "is this the file that was meant?"));
     }
-    let text = std::str::from_utf8(file).map_err(|error| {
-        let message = "this is not text: the bytes are not UTF-8".to_owned();
-        unreadable(error.valid_up_to(), message, "save the file as UTF-8")
-    })?;
-    Ok(text.strip_prefix('\u{feff}').unwrap_or(text))
+    let (text, encoding, has_errors) = encoding_rs::UTF_8.decode(file);
+    if has_errors {
+        let before = text.split(char::REPLACEMENT_CHARACTER).next().unwrap_or_default();
+        let message = format!("this is not text: the bytes are not {}", encoding.name());
+        return Err(unreadable(before, message, "save the file as UTF-8"));
+    }
+    Ok(text)
 }

@@ -1,15 +1,13 @@
 //! Faults that repeat.
 
-use crate::fault::FaultInFile;
+use crate::Duration;
 use crate::quantity::{DurationOr, allow_duration};
-use crate::{Duration, Fault};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::borrow::Cow;
 
 /// The way in which a listed fault repeats until the calm phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Repetition {
     /// The time from each beginning to the next.
     Fixed(Duration),
@@ -52,22 +50,5 @@ impl JsonSchema for Repetition {
 
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         Every::json_schema(generator)
-    }
-}
-
-/// An entry of `faults` in a file. `F` is the form of the fault.
-#[derive(Serialize)]
-pub(crate) struct ListedFault<F> {
-    #[serde(flatten)]
-    pub(crate) fault: F,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) every: Option<Repetition>,
-}
-
-impl<'de> Deserialize<'de> for ListedFault<Fault> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let mut file = FaultInFile::deserialize(deserializer)?;
-        let every = file.every.take();
-        Ok(Self { fault: file.try_into().map_err(serde::de::Error::custom)?, every })
     }
 }

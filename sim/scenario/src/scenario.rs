@@ -2,19 +2,22 @@
 //!
 //! No type uses serde's `flatten` or untagged enums, because both lose the position of a mistake.
 
-use super::{Chaos, ChaosKind, Delay, Duration, Fault, Ratio, Seed};
+use super::{
+    Amount, Chaos, ChaosKind, ChaosSettings, Delay, Duration, Fault, Network, RarePaths, Seed,
+    migration,
+};
 use crate::search::{ExploreSettings, SearchStep};
 use interregnum_core::{NodeSet, Span};
 use schemars::JsonSchema;
 use serde::de::{self, Visitor};
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeMap;
 use std::fmt;
 
 /// A scenario: a system, a cluster, the faults and the expected result.
-#[derive(Clone, Debug, JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[schemars(transform = crate::rare_paths::add_to_schema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+#[schemars(!remote)]
 pub struct Scenario {
     /// The address of the JSON schema, for editors. It does not change which scenario this is.
     #[serde(rename = "$schema", default, skip_serializing_if = "Option::is_none")]
@@ -23,7 +26,11 @@ pub struct Scenario {
     #[schemars(range(min = 1, max = 1))]
     pub version: u32,
     /// A short title, shown in reports.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[serde(
+        default,
+        deserialize_with = "null_as_default",
+        skip_serializing_if = "String::is_empty"
+    )]
     pub title: String,
     /// The purpose of the scenario: what it means if it fails.
     #[serde(default)]
@@ -51,14 +58,17 @@ pub struct Scenario {
     pub workload: serde_json::Map<String, serde_json::Value>,
     /// Delay, loss and duplication of messages while no fault affects the network.
     #[serde(default)]
-    #[schemars(with = "crate::file_form::NetworkInFile")]
     pub network: Network,
     /// The speed of the disks while no fault affects them.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "null_as_default")]
     pub disks: Disks,
     /// The errors of the clocks.
     #[serde(default)]
     pub clocks: Clocks,
+    /// The name of the script that drives the beginning of each run. A `Simulation` defines it. The times of the faults and
+    /// `duration` then count from its end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub script: Option<String>,
     /// The time from the start of the run to the calm phase. By default, long enough for every listed fault.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub duration: Option<Duration>,
@@ -68,6 +78,9 @@ pub struct Scenario {
     /// Random faults. The seed determines them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub chaos: Option<Chaos>,
+    /// The names for which `rarely` is true at times. With `true`, each seed chooses some; that is the default beside `chaos`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rare_paths: Option<RarePaths>,
     /// The kinds of listed faults that exceed what the system claims to survive. Properties that need not hold under
     /// these kinds are not judged. Files that list faults chosen with `"limits": "beyond"` contain this field.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -79,33 +92,102 @@ pub struct Scenario {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub choices: Option<Vec<SearchStep>>,
     /// The calm phase: the time after the faults, in which liveness must hold.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "null_as_default")]
     pub calm: CalmPhase,
     /// The result that the run must have to pass.
     #[serde(default)]
     pub expect: Expectation,
-    /// The largest number of events in a run. A run that reaches it is inconclusive.
+    /// The largest number of events in a run. A run that reaches it is inconclusive. By default, a long run may
+    /// have more, as long as each node has at most 10,000 in a simulated second.
     #[serde(default = "default_max_events", skip_serializing_if = "is_default_max_events")]
     #[schemars(range(min = 1))]
     pub max_events: u64,
 }
 
 impl Scenario {
+    /// Returns the title of a file that gives none.
+    #[must_use]
+    pub fn default_title(system: &str) -> String {
+        format!("A scenario for {system}")
+    }
+
     /// Converts JSON made by a program to a scenario. To read a file, use [`super::ScenarioReader`], which finds every
     /// mistake.
     ///
     /// # Errors
     /// Fails if `value` is not a scenario.
     pub fn from_json(value: serde_json::Value) -> serde_json::Result<Self> {
-        serde_json::from_value(value)
+        let mut scenario = <Self as Deserialize>::deserialize(&value)?;
+        migration::read_finding(&mut scenario, |name| value.get(name).is_some());
+        Ok(scenario)
     }
 
-    /// Converts the scenario to JSON.
-    ///
-    /// # Errors
-    /// Never fails, because every field can be written as JSON.
-    pub fn to_json(&self) -> serde_json::Result<serde_json::Value> {
-        serde_json::to_value(self)
+    /// Returns true if each seed may choose the number of nodes.
+    #[must_use]
+    pub fn draws_node_count(&self) -> bool {
+        self.may_draw_node_count() && !self.cluster.states_nodes
+    }
+
+    /// Returns true if each seed may choose `clocks.rate_ppm`.
+    #[must_use]
+    pub fn draws_clock_rate(&self) -> bool {
+        self.may_draw_clock_rate() && !self.clocks.states_rate
+    }
+
+    /// Returns true if nodes or links have a limited capacity without any fault.
+    #[must_use]
+    pub fn has_capacity(&self) -> bool {
+        self.cluster.per_message.is_some() || self.network.has_bandwidth()
+    }
+
+    pub(crate) fn may_draw_node_count(&self) -> bool {
+        // Listed faults were written for the default cluster.
+        self.draws_settings() && self.cluster.is_default() && self.fault_count() == 0
+    }
+
+    pub(crate) fn may_draw_clock_rate(&self) -> bool {
+        self.draws_settings() && self.clocks.rate_ppm == 0
+    }
+
+    fn draws_settings(&self) -> bool {
+        self.chaos.as_ref().is_some_and(|chaos| chaos.settings == ChaosSettings::Drawn)
+    }
+}
+
+/// Writes the defaults, too, except for those that a seed chooses.
+impl Serialize for Scenario {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut file = self.clone();
+        file.cluster.states_nodes = !self.draws_node_count();
+        file.clocks.states_rate = !self.draws_clock_rate();
+        migration::mark_kept_defaults(&mut file);
+        Self::serialize(&file, serializer)
+    }
+}
+
+/// To read a stored finding, use [`Scenario::from_json`], which also knows the fields that the file has left out.
+impl<'de> Deserialize<'de> for Scenario {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut scenario = Self::deserialize(deserializer)?;
+        if scenario.title.is_empty() {
+            scenario.title = Self::default_title(&scenario.system);
+        }
+        scenario.set_rare_paths(scenario.rare_paths());
+        Ok(scenario)
+    }
+}
+
+fn null_as_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(
+    deserializer: D,
+) -> Result<T, D::Error> {
+    Ok(Option::deserialize(deserializer)?.unwrap_or_default())
+}
+
+impl Scenario {
+    /// Returns true if the scenario does not choose its `max_events`.
+    #[must_use]
+    pub const fn has_default_budget(&self) -> bool {
+        is_default_max_events(&self.max_events)
     }
 }
 
@@ -113,27 +195,62 @@ pub(crate) const fn default_max_events() -> u64 {
     20_000_000
 }
 
-pub(crate) const fn is_default_max_events(events: &u64) -> bool {
+const fn is_default_max_events(events: &u64) -> bool {
     *events == default_max_events()
 }
 
 /// The nodes of the cluster, and named groups of them.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, default)]
+#[serde(from = "ClusterInFile", into = "ClusterInFile")]
 pub struct Cluster {
     /// The number of nodes that run the system.
-    #[schemars(range(min = 1, max = 128))]
-    #[serde(deserialize_with = "deserialize_node_count")]
     pub nodes: u8,
     /// Named groups of nodes, such as racks or sites. Faults can target a group.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub groups: BTreeMap<String, Vec<u8>>,
+    /// The time that a node needs for each message and call. `None` means no time.
+    pub per_message: Option<Duration>,
+    /// True if the file gives `nodes`, so that no seed chooses it.
+    pub(crate) states_nodes: bool,
+}
+
+/// The nodes of the cluster, and named groups of them.
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "struct Cluster")]
+#[schemars(rename = "Cluster")]
+struct ClusterInFile {
+    /// The number of nodes that run the system.
+    #[serde(default, deserialize_with = "node_count", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "u8", range(min = 1, max = 128), extend("default" = DEFAULT_NODES))]
+    nodes: Option<u8>,
+    /// Named groups of nodes, such as racks or sites. Faults can target a group.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    groups: BTreeMap<String, Vec<u8>>,
+    /// The time that each node needs for each message and call, one after the other. By default, it needs no time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    per_message: Option<Duration>,
+}
+
+const DEFAULT_NODES: u8 = 5;
+
+impl From<ClusterInFile> for Cluster {
+    fn from(ClusterInFile { nodes, groups, per_message }: ClusterInFile) -> Self {
+        let states_nodes = nodes.is_some();
+        Self { nodes: nodes.unwrap_or(DEFAULT_NODES), groups, per_message, states_nodes }
+    }
+}
+
+impl From<Cluster> for ClusterInFile {
+    fn from(Cluster { nodes, groups, per_message, states_nodes }: Cluster) -> Self {
+        Self {
+            nodes: (states_nodes || nodes != DEFAULT_NODES).then_some(nodes),
+            groups,
+            per_message,
+        }
+    }
 }
 
 /// Reads a number of nodes. Every number above 128 gives the same message, even if it does not fit into a `u8`.
-pub(crate) fn deserialize_node_count<'de, D: Deserializer<'de>>(
-    deserializer: D,
-) -> Result<u8, D::Error> {
+fn node_count<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u8>, D::Error> {
     struct NodeCountVisitor;
     impl Visitor<'_> for NodeCountVisitor {
         type Value = u8;
@@ -147,7 +264,7 @@ pub(crate) fn deserialize_node_count<'de, D: Deserializer<'de>>(
                 .map_err(|_| E::invalid_value(de::Unexpected::Unsigned(nodes), &"1 to 128 nodes"))
         }
     }
-    deserializer.deserialize_u8(NodeCountVisitor)
+    deserializer.deserialize_u8(NodeCountVisitor).map(Some)
 }
 
 impl Cluster {
@@ -160,13 +277,18 @@ impl Cluster {
     /// Returns true if the file can leave out the field `cluster`.
     #[must_use]
     pub fn is_default(&self) -> bool {
-        self.nodes == Self::default().nodes && self.groups.is_empty()
+        self.nodes == DEFAULT_NODES && self.groups.is_empty()
     }
 }
 
 impl Default for Cluster {
     fn default() -> Self {
-        Self { nodes: 5, groups: BTreeMap::new() }
+        Self {
+            nodes: DEFAULT_NODES,
+            groups: BTreeMap::new(),
+            per_message: None,
+            states_nodes: false,
+        }
     }
 }
 
@@ -182,29 +304,6 @@ pub struct NodeSettings {
     pub from: Duration,
     /// The fields that differ. All other fields have the values of `settings`.
     pub settings: serde_json::Map<String, serde_json::Value>,
-}
-
-/// The network while no fault affects it.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, default)]
-pub struct Network {
-    /// The time that a message travels. Each message has its own random delay, so messages can overtake each other.
-    pub delay: Delay,
-    /// The share of messages that are lost.
-    pub loss: Ratio,
-    /// The share of messages that are delivered twice.
-    pub duplicate: Ratio,
-}
-
-impl Default for Network {
-    fn default() -> Self {
-        let millis = |ms| Duration(Span::millis(ms));
-        Self {
-            delay: Delay { min: millis(1), mean: millis(4), max: None },
-            loss: Ratio::default(),
-            duplicate: Ratio::default(),
-        }
-    }
 }
 
 /// The disks while no fault affects them.
@@ -224,14 +323,40 @@ impl Default for Disks {
 
 /// The errors of the clocks.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, default)]
+#[serde(from = "ClocksInFile", into = "ClocksInFile")]
 pub struct Clocks {
-    /// The largest error of a clock's rate, in parts per million. Each node has a random rate within this bound.
-    #[schemars(range(max = 500_000))]
+    /// The largest error of a clock's rate, in parts per million.
     pub rate_ppm: u32,
+    /// The largest error of a wall clock, fast or slow.
+    pub wall_offset: Duration,
+    /// True if the file gives `rate_ppm`, so that no seed chooses it.
+    pub(crate) states_rate: bool,
+}
+
+/// The errors of the clocks.
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default, expecting = "struct Clocks")]
+#[schemars(rename = "Clocks")]
+struct ClocksInFile {
+    /// The largest error of a clock's rate, in parts per million. Each node has a random rate within this bound.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "u32", range(max = 500_000), extend("default" = 0))]
+    rate_ppm: Option<u32>,
     /// The largest error of a wall clock, fast or slow. Each node has a random error within this bound.
     #[serde(skip_serializing_if = "crate::is_default")]
-    pub wall_offset: Duration,
+    wall_offset: Duration,
+}
+
+impl From<ClocksInFile> for Clocks {
+    fn from(ClocksInFile { rate_ppm, wall_offset }: ClocksInFile) -> Self {
+        Self { rate_ppm: rate_ppm.unwrap_or(0), wall_offset, states_rate: rate_ppm.is_some() }
+    }
+}
+
+impl From<Clocks> for ClocksInFile {
+    fn from(Clocks { rate_ppm, wall_offset, states_rate }: Clocks) -> Self {
+        Self { rate_ppm: (states_rate || rate_ppm > 0).then_some(rate_ppm), wall_offset }
+    }
 }
 
 /// The calm phase: the time after the faults, in which the healed nodes must recover.
@@ -265,13 +390,11 @@ pub struct Expectation {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub invariant: Option<String>,
     /// The lowest value of each measure or count. Below it, a measure fails the run, and a count makes it inconclusive.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty", with = "crate::limits")]
-    #[schemars(with = "BTreeMap<String, crate::limits::Amount>")]
-    pub at_least: BTreeMap<String, u64>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub at_least: BTreeMap<String, Amount>,
     /// The highest value of each measure or count. A run that exceeds one of them fails.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty", with = "crate::limits")]
-    #[schemars(with = "BTreeMap<String, crate::limits::Amount>")]
-    pub at_most: BTreeMap<String, u64>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub at_most: BTreeMap<String, Amount>,
     /// The longest outage allowed: the time in which no client is answered although enough nodes could serve.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unserved: Option<Duration>,
@@ -290,4 +413,46 @@ pub enum ExpectedResult {
     Stalled,
     /// The facts that the machines reported contradict their messages, records or answers, so neither can be relied on.
     InconsistentEvidence,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{scenario_hash, to_formatted_json};
+    use serde_json::{Value, json};
+
+    fn with(field: &str, value: Value) -> Scenario {
+        let json = json!({ "version": 1, "title": "t", "system": "programs", field: value });
+        Scenario::from_json(json).unwrap()
+    }
+
+    #[test]
+    fn a_given_default_is_not_drawn_and_is_written_back() {
+        let open = with("chaos", json!({ "for": "1s", "settings": "drawn" }));
+        let mut file = json!(open);
+        file["cluster"]["nodes"] = json!(5);
+        file["clocks"]["rate_ppm"] = json!(0);
+        let given = Scenario::from_json(file).unwrap();
+        assert_ne!(scenario_hash(&open), scenario_hash(&given));
+        for (scenario, is_drawn) in [(open, true), (given, false)] {
+            let written: Scenario = serde_json::from_str(&to_formatted_json(&scenario)).unwrap();
+            assert_eq!([written.draws_node_count(), written.draws_clock_rate()], [is_drawn; 2]);
+        }
+    }
+
+    #[test]
+    fn a_new_workload_leaves_the_other_fields_as_they_are() {
+        let between = json!([{ "groups": ["a", "b"], "delay": "40ms" }]);
+        for (field, value) in [
+            ("faults", json!([{ "at": "2s", "every": "1s", "crash": { "target": "all" } }])),
+            ("network", json!({ "delay": "1ms", "between": between })),
+            ("chaos", json!({ "for": "1s", "kinds": ["signal-term", "crash"], "exact": true })),
+            ("rare_paths", json!(["slow path"])),
+        ] {
+            let scenario = with(field, value);
+            let replaced = Scenario { workload: serde_json::Map::new(), ..scenario.clone() };
+            let written: Scenario = serde_json::from_str(&to_formatted_json(&replaced)).unwrap();
+            assert_eq!(scenario_hash(&written), scenario_hash(&scenario), "{field}");
+        }
+    }
 }

@@ -9,6 +9,7 @@ use crate::campaign::{Campaign, RepeatedRuns, Seeds, SimulatorFailure};
 use crate::check::PlantedBug;
 use crate::check::common::PROGRAMS_RUN;
 use crate::check::planted_bugs::DEVIATIONS;
+use crate::outcome::verdict::expects_broken_limit;
 use crate::outcome::{Observed, Outcome};
 use crate::registry::{LoadedScenario, Registry, load_scenario};
 use crate::run::monitor::Monitor;
@@ -26,7 +27,7 @@ const MIN_CONTROL_SEEDS: u64 = 50;
 #[doc(alias = "mutant")]
 pub struct PreparedBug {
     /// The planted bug.
-    pub mutant: &'static PlantedBug,
+    pub planted_bug: &'static PlantedBug,
     /// The scenario with the bug.
     pub planted: LoadedScenario,
     /// The same scenario without the bug.
@@ -61,7 +62,7 @@ impl PreparedBug {
         }
         // Settings that are valid with a planted bug are valid without it.
         let sound = load_without_bug(registry, &planted).ok_or(PrepareBugError::NoScenario)?;
-        Ok(Self { mutant: planted_bug, planted, sound })
+        Ok(Self { planted_bug, planted, sound })
     }
 }
 
@@ -77,8 +78,13 @@ pub fn load_without_bug(registry: &Registry, planted: &LoadedScenario) -> Option
 
 /// Returns the scenario without its planted bug and its expectation.
 #[must_use]
-pub fn without_bug(planted: &Scenario) -> Scenario {
-    Scenario { mutant: None, expect: Expectation::default(), ..planted.clone() }
+pub(crate) fn without_bug(planted: &Scenario) -> Scenario {
+    let mut sound = Scenario { mutant: None, ..planted.clone() };
+    // The limits that catch the bug must be kept without it.
+    if !expects_broken_limit(planted) {
+        sound.expect = Expectation::default();
+    }
+    sound
 }
 
 /// The result of running a planted bug.
@@ -215,9 +221,7 @@ fn is_expected(bug: &PreparedBug, failed: &Outcome) -> bool {
     // A program that cannot even start says nothing about the checks.
     let has_not_started =
         violation.invariant == PROGRAMS_RUN.id && failed.counts.contains_key(Outcome::NEVER_READY);
-    bug.mutant.is_caught_by(&violation.invariant)
+    bug.planted_bug.is_caught_by(&violation.invariant)
         && !has_not_started
         && expects_contradiction == failed.is_inconsistent()
 }
-
-pub use crate::compat::campaign::audit::*;

@@ -4,7 +4,7 @@
 //! that the other run misses. A reduced run has few events left to change, so it usually meets a true bug in both forms.
 
 use super::audit::without_bug;
-use super::shrink::{Effort, Reduction};
+use super::reduction::{Effort, Reduction};
 use super::{SimulatorFailure, run_once};
 use crate::outcome::Outcome;
 use crate::registry::AnySystem;
@@ -38,13 +38,14 @@ pub fn find_cause(
     system: &dyn AnySystem,
     planted: &Scenario,
     failed: &Outcome,
-    (effort, reduction_limit): (Effort, &dyn Monitor),
+    effort: Effort,
+    reduction_limit: &dyn Monitor,
     monitor: &dyn Monitor,
 ) -> Result<Option<Cause>, SimulatorFailure> {
     let mut reduction = Reduction::new(system, reduction_limit);
     // The first steps of a reduction gain the most, and the result need not be easy to read.
     reduction.effort = effort.lowered();
-    let reduced = (effort != Effort::NONE).then(|| reduction.shrink(planted, failed));
+    let reduced = (effort != Effort::NONE).then(|| reduction.reduce(planted, failed));
     let (scenario, seed) = match reduced {
         Some(Ok(reduced)) => (without_bug(&reduced.scenario), reduced.outcome.seed),
         _ => (without_bug(planted), failed.seed),

@@ -9,19 +9,20 @@
 //!
 //! All rows count outages from the largest of their thresholds, so that a slow system does not seem to have fewer.
 
-use crate::check::HighlightKind;
+use crate::check::{Highlight, HighlightKind};
+use crate::measure::limits::is_on_measure;
 use crate::measure::readings::RunMeasures;
 use crate::measure::table::FAILOVERS;
-use crate::outcome::stored_text::fault_likeness;
-use crate::outcome::verdict::{Judgement, judge};
+use crate::outcome::verdict::{Judgement, Verdict, judge};
 use crate::outcome::{Observed, Outcome};
 use crate::registry::{AnySystem, PreparedScenario, remove_impossible_faults};
 use crate::run::latency::Outage;
-use crate::scenario::internal::for_one_node;
+use crate::scenario::{Bound, for_one_node};
 use crate::scenario::{
-    ChaosKind, ChaosLimits, ChaosSettings, Expectation, Fault, Mistake, NamedKind, Scenario, Seed,
+    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Expectation, ExpectedResult, Fault, Mistake,
+    Scenario, Seed,
 };
-use crate::system::{Recommendation, RunTotals, TimingFigure};
+use crate::system::{Recommendation, RunTotals, TimingFigure, Tuning};
 use interregnum_core::{NodeId, Span};
 use std::collections::BTreeMap;
 
@@ -76,12 +77,12 @@ impl<'r> Comparison<'r> {
     /// Panics if `entries` is empty.
     pub fn new(entries: Vec<ComparedSystem<'r>>) -> Result<Self, UnfitSystem> {
         let mut first = entries[0].scenario.clone();
-        if let Some(kind) = first.named_random_kinds().first() {
+        if let Some(kind) = first.chaos.iter().flat_map(Chaos::special_kinds).next() {
             let message = format!("`{}` does not affect all systems alike", kind.name());
             let mistake = Mistake::new("chaos.kinds", message).with_help("leave it out");
             return Err(UnfitSystem { entry: 0, mistakes: vec![mistake] });
         }
-        let mut kinds = ChaosKind::ALL.to_vec();
+        let mut kinds = ChaosKind::GENERAL.to_vec();
         kinds.retain(|kind| kind.is_comparable());
         for (number, entry) in entries.iter().enumerate() {
             let scenario = with_conditions_of(&first, &entry.scenario, Vec::new());
@@ -123,7 +124,7 @@ impl<'r> Comparison<'r> {
             let prepared = prepare(entry, number, &entry.scenario)?;
             let Some(chaos) = &entry.scenario.chaos else { continue };
             for kind in chaos.kinds.as_deref().unwrap_or(prepared.survives()) {
-                if !kinds.contains(kind) {
+                if !kind.is_special() && !kinds.contains(kind) {
                     kinds.push(*kind);
                 }
             }
@@ -159,28 +160,11 @@ impl<'r> Comparison<'r> {
         self.entries.len()
     }
 
-    /// Runs every entry with one seed, under the same faults.
+    /// Runs and judges every entry with one seed, under the same faults. `show` gets the number and the outcome of each entry.
     ///
     /// # Errors
     /// Fails if a system cannot run under these faults.
-    pub fn run(&self, seed: u64) -> Result<Vec<Measurements>, UnfitSystem> {
-        Ok(self.run_and_judge(seed)?.into_iter().map(|(measured, _)| measured).collect())
-    }
-
-    /// Like [`Self::run`], with the verdict on each run.
-    ///
-    /// # Errors
-    /// Fails if a system cannot run under these faults.
-    pub fn run_and_judge(&self, seed: u64) -> Result<Vec<(Measurements, Judgement)>, UnfitSystem> {
-        self.run_and_show(seed, &mut |_, _| {})
-    }
-
-    /// Like [`Self::run_and_judge`]. `show` gets the number and the outcome of each entry.
-    ///
-    /// # Errors
-    /// Fails if a system cannot run under these faults.
-    #[doc(hidden)]
-    pub fn run_and_show(
+    pub fn run(
         &self,
         seed: u64,
         show: &mut dyn FnMut(usize, &Outcome),
@@ -188,37 +172,47 @@ impl<'r> Comparison<'r> {
         let conditions = self.shared_conditions(seed);
         let mut runs = Vec::new();
         for (number, entry) in self.entries.iter().enumerate() {
-            let mut scenario =
-                Scenario { expect: Expectation::default(), ..entry.scenario.clone() };
+            let mut scenario = entry.scenario.clone();
             let mut left_out = Vec::new();
             if let Some(conditions) = &conditions {
                 scenario = with_conditions_of(conditions, &scenario, conditions.faults.clone());
-                scenario.clear_repetitions();
-                scenario.set_delay_table(conditions.delay_table());
+                scenario.network.set_delay_table(conditions.network.delay_table().cloned());
                 left_out = remove_impossible_faults(&mut scenario, entry.system);
             }
+            // A row keeps the limits of its file. A failure counts in the table even if the file expects it.
+            scenario.expect = Expectation {
+                observed: ExpectedResult::Held,
+                invariant: None,
+                ..entry.scenario.expect.clone()
+            };
+            // A minimum of a count says what the file's own faults and settings must exercise, and a row has others.
+            scenario.expect.retain_limits(|it| it.bound == Bound::AtMost || is_on_measure(it));
             let outcome = prepare(entry, number, &scenario)?.run(seed);
             runs.push((scenario, outcome, left_out));
         }
-        let thresholds = runs.iter().filter_map(|(_, outcome, _)| outcome.measures());
+        let thresholds = runs.iter().filter_map(|(_, outcome, _)| outcome.measures.as_ref());
         let threshold_ns = thresholds.map(|it| it.shortest_outage_ns).max().unwrap_or(0);
         let mut results = Vec::new();
         for (number, (scenario, mut outcome, left_out)) in runs.into_iter().enumerate() {
-            if let Some(mut measures) = outcome.measures() {
+            // With some of the compared values, a listed fault may rightly have no effect. The limits of a file are meant for its
+            // own threshold of outages.
+            let judged = Outcome { idle_faults: Vec::new(), ..outcome.clone() };
+            // The shared faults are listed, but they were drawn at random.
+            let drawn_by = if conditions.is_some() { &self.entries[0].scenario } else { &scenario };
+            let judgement =
+                judge(&Scenario { chaos: drawn_by.chaos.clone(), ..scenario.clone() }, &judged);
+            if let Some(measures) = &mut outcome.measures {
                 measures.raise_threshold(threshold_ns, &outcome.latency.outages);
-                outcome.set_measures(&measures);
             }
             show(number, &outcome);
-            // With some of the compared values, a listed fault may rightly have no effect.
-            outcome.idle_faults.clear();
             let mut measured = Measurements::of(&outcome);
-            let judgement = judge(&scenario, &outcome);
             for (fault, _) in left_out {
-                *measured.spared.entry(fault.field_in_file()).or_default() += 1;
+                *measured.spared.entry(fault.field()).or_default() += 1;
             }
-            if outcome.is_failed() {
+            if judgement.verdict == Verdict::Failed {
+                measured.broken_limits = u64::from(!outcome.is_failed());
                 let scenario = Scenario { seed: Some(Seed(seed)), ..scenario };
-                measured.failures.push(FailedRun { scenario, outcome });
+                measured.failures.push(FailedRun { scenario, outcome: judged });
             }
             results.push((measured, judgement));
         }
@@ -266,13 +260,14 @@ impl<'r> Comparison<'r> {
                 number,
                 &with_conditions_of(conditions, &entry.scenario, Vec::new()),
             )?;
-            let figures = prepared.figures(measured.run_totals());
+            let Tuning { figures, optimum } = prepared.tuning(measured.run_totals());
             let first_figure = figures.first().and_then(|figure| figure.measured);
             if first_figure.is_some()
                 && (smallest_figure.is_none() || first_figure < smallest_figure)
             {
                 smallest_figure = first_figure;
-                evaluation.optimum = prepared.optimum(setting, measured.run_totals());
+                evaluation.optimum =
+                    optimum.filter(|(path, _)| *path == setting).map(|(_, values)| values);
             }
             evaluation.figures.push(figures);
         }
@@ -317,14 +312,14 @@ fn with_conditions_of(conditions: &Scenario, own: &Scenario, faults: Vec<Fault>)
 /// Returns a random fault without the fields that depend on one system. Faults of clients are left out, because the clients of
 /// the systems differ.
 fn comparable_random_fault(fault: &Fault) -> Option<Fault> {
-    let hits_clients = fault.named_kind() == Some(NamedKind::ReadsOnly)
+    let hits_clients = fault.is(ChaosKind::ReadsOnly)
         || fault.targets().iter().any(|target| target.as_client(&[]).is_some());
-    if hits_clients { None } else { fault.for_any_system() }
+    (!hits_clients).then(|| fault.for_any_system())
 }
 
 /// Returns the part that all occurrences of a repeated fault have in common.
 fn without_time_and_target(fault: &Fault) -> Fault {
-    Fault { at: Default::default(), dice: None, ..for_one_node(fault, NodeId(0)) }
+    Fault { at: Default::default(), dice: None, every: None, ..for_one_node(fault, NodeId(0)) }
 }
 
 /// The largest number of failed runs to keep for each entry.
@@ -347,7 +342,9 @@ pub struct Measurements {
     pub runs: u64,
     /// The number of runs that violated a property or stalled.
     pub failed: u64,
-    /// The first failed runs, at most three.
+    /// The number of other runs that broke a limit of their scenario. They are measured.
+    pub broken_limits: u64,
+    /// The first runs that failed or broke a limit, at most three.
     pub failures: Vec<FailedRun>,
     /// The number of runs that ended early because they reached a limit.
     pub cut_short: u64,
@@ -379,7 +376,7 @@ impl Measurements {
     /// Returns the measurements of one run.
     #[must_use]
     pub fn of(outcome: &Outcome) -> Self {
-        let measures = outcome.measures().unwrap_or_else(|| RunMeasures {
+        let measures = outcome.measures.clone().unwrap_or_else(|| RunMeasures {
             until_ns: outcome.calm_began_ns(),
             ..RunMeasures::default()
         });
@@ -414,6 +411,7 @@ impl Measurements {
         }
         self.runs += later.runs;
         self.failed += later.failed;
+        self.broken_limits += later.broken_limits;
         self.failures.extend(later.failures);
         self.failures.truncate(MAX_FAILURES);
         self.cut_short += later.cut_short;
@@ -461,19 +459,19 @@ impl Measurements {
 /// Returns the beginning, end and description of each fault from the highlights. Links that the calm phase cuts are
 /// left out.
 fn fault_times(outcome: &Outcome) -> Vec<(u64, u64, String)> {
-    let mut faults: Vec<(u64, u64, String)> = Vec::new();
+    let mut faults: Vec<(&Highlight, u64)> = Vec::new();
     for highlight in
         outcome.highlights.iter().take_while(|highlight| highlight.kind != HighlightKind::Calm)
     {
         match highlight.kind {
             HighlightKind::FaultBegan => {
-                faults.push((highlight.at_ns, outcome.virtual_ns, highlight.what.clone()));
+                faults.push((highlight, outcome.virtual_ns));
             }
             HighlightKind::FaultEnded => {
-                let has_name = |(.., began): &&mut (u64, u64, String)| {
-                    fault_likeness(began, &highlight.what).is_some()
-                };
-                if let Some((_, ended_at, _)) = faults.iter_mut().rev().find(has_name) {
+                let mut latest = faults.iter_mut().rev();
+                if let Some((_, ended_at)) =
+                    latest.find(|(began, _)| began.fault == highlight.fault)
+                {
                     *ended_at = highlight.at_ns;
                 }
             }
@@ -481,32 +479,39 @@ fn fault_times(outcome: &Outcome) -> Vec<(u64, u64, String)> {
         }
     }
     faults
+        .into_iter()
+        .map(|(began, ended_at)| (began.at_ns, ended_at, began.what.clone()))
+        .collect()
 }
-
-pub use crate::compat::campaign::compare::*;
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::check::Highlight;
-    use crate::run::conclude::undeployable_outcome;
+    use crate::outcome::undeployable_outcome;
 
     #[test]
     fn only_the_time_before_the_calm_phase_is_compared() {
+        const UNIT: u64 = 10_000_000;
         let mut outcome = undeployable_outcome(1, &[]);
-        let highlight =
-            |at_ns, kind, what: &str| Highlight { at_ns, node: None, kind, what: what.into() };
-        outcome.virtual_ns = 200;
+        let highlight = |at_ns: u64, kind, what: &str| Highlight {
+            at_ns: at_ns * UNIT,
+            node: None,
+            kind,
+            what: what.into(),
+            fault: None,
+        };
+        outcome.virtual_ns = 200 * UNIT;
         outcome.highlights = vec![
             highlight(10, HighlightKind::FaultBegan, "fault 0: crash on {n1}"),
             highlight(100, HighlightKind::Calm, "calm; core {n0, n1}"),
             highlight(100, HighlightKind::FaultBegan, "calm: partition on {n0, n2}"),
         ];
-        let outage = |at_ns, lasted_ns| Outage { at_ns, lasted_ns };
+        let outage = |at: u64, lasted: u64| Outage { at_ns: at * UNIT, lasted_ns: lasted * UNIT };
         outcome.latency.outages = vec![outage(10, 20), outage(90, 30), outage(150, 10)];
         let measured = Measurements::of(&outcome);
         assert_eq!(measured.outages, [outage(10, 20), outage(90, 10)]);
         assert_eq!(measured.availability_ppm(), Some(700_000));
-        assert_eq!(measured.faults, [(10, 200, "fault 0: crash on {n1}".to_owned())]);
+        assert_eq!(measured.faults, [(10 * UNIT, 200 * UNIT, "fault 0: crash on {n1}".to_owned())]);
     }
 }

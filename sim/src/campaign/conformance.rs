@@ -72,7 +72,7 @@ pub fn conformance(registry: &Registry, files: &[(String, String)]) -> Vec<Strin
         let own = loaded.iter().filter(|file| file.scenario.system == system.id());
         for LoadedScenario { scenario, prepared, .. } in own {
             let is_missing = |name: &&str| coverage.lacks(name);
-            let mut missing = system.counters().iter().copied().filter(is_missing);
+            let mut missing = system.description().counters.iter().copied().filter(is_missing);
             if missing.any(|name| scenario.expect.at_least.contains_key(name)) {
                 coverage.finished(&prepared.run(scenario.seed.map_or(1, |seed| seed.0)));
             }
@@ -276,7 +276,7 @@ impl Coverage {
     /// Reports properties and counters that no run exercised, and counts that no scenario can require.
     fn find_gaps(self, system: &dyn AnySystem) -> Vec<String> {
         let properties: Vec<_> = system.properties().iter().map(|property| property.id).collect();
-        let names = properties.iter().chain(system.counters());
+        let names = properties.iter().chain(system.description().counters);
         let missing = names.filter(|name| self.lacks(name));
         let missing: Vec<_> =
             missing.map(|name| format!("{}: no run exercised {name}", system.id())).collect();
@@ -319,7 +319,7 @@ mod tests {
     use super::*;
 
     const A: Property = Property::invariant("A1", "agreement", "No two values.");
-    const MUTANT: PlantedBug = PlantedBug {
+    const BUG: PlantedBug = PlantedBug {
         id: "one/m",
         bug: "P1",
         defect: "",
@@ -339,20 +339,20 @@ mod tests {
         let count = |properties: &[Property], planted_bugs: &[PlantedBug]| {
             check_ids("one", properties, planted_bugs, &exempt).len()
         };
-        assert_eq!(count(&[A], &[MUTANT]), 0);
-        assert_eq!(count(&[A, A], &[MUTANT]), 1, "a property twice");
-        assert_eq!(count(&[], &[MUTANT]), 2, "no such property");
-        assert_eq!(count(&[A], &[PlantedBug { id: "ones/m", ..MUTANT }]), 1, "another system");
-        assert_eq!(count(&[A], &[MUTANT, PlantedBug { id: "one/n", ..MUTANT }]), 1, "a bug twice");
-        assert_eq!(count(&[A], &[MUTANT, PlantedBug { bug: "P2", ..MUTANT }]), 1, "a name twice");
-        assert_eq!(count(&[A], &[PlantedBug { also: &[("A1", "")], ..MUTANT }]), 1, "no reason");
+        assert_eq!(count(&[A], &[BUG]), 0);
+        assert_eq!(count(&[A, A], &[BUG]), 1, "a property twice");
+        assert_eq!(count(&[], &[BUG]), 2, "no such property");
+        assert_eq!(count(&[A], &[PlantedBug { id: "ones/m", ..BUG }]), 1, "another system");
+        assert_eq!(count(&[A], &[BUG, PlantedBug { id: "one/n", ..BUG }]), 1, "a bug twice");
+        assert_eq!(count(&[A], &[BUG, PlantedBug { bug: "P2", ..BUG }]), 1, "a name twice");
+        assert_eq!(count(&[A], &[PlantedBug { also: &[("A1", "")], ..BUG }]), 1, "no reason");
         assert_eq!(
-            check_ids("one", &[A], &[MUTANT], &exempt[1..]).len(),
+            check_ids("one", &[A], &[BUG], &exempt[1..]).len(),
             1,
             "a bug of the host is missing"
         );
         let unexplained = exempt.map(|exempt| BugExemption { why: "", ..exempt });
-        let problems = check_ids("one", &[A], &[MUTANT], &unexplained);
+        let problems = check_ids("one", &[A], &[BUG], &unexplained);
         assert_eq!(problems.len(), unexplained.len(), "no reasons");
     }
 }

@@ -8,13 +8,14 @@
 
 use super::excerpts::{self, around_difference, full_text};
 use super::recording::repeat_run;
-use crate::check::Evidence;
 use crate::check::common::REPEATABLE;
-use crate::outcome::{Observed, Outcome, TraceLine, Violation};
+use crate::check::{Evidence, Failure};
+use crate::cluster::clock::TrueTime;
+use crate::outcome::{Cause, Observed, Outcome, TraceLine, Violation};
 use crate::record::trace::Recorder;
 use crate::registry::PreparedScenario;
 use crate::run::monitor::Monitor;
-use interregnum_core::Fingerprint;
+use interregnum_core::{Fingerprint, NodeId};
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -44,7 +45,12 @@ pub(super) fn without_order(outcome: &Outcome) -> Outcome {
     if let Observed::Panicked(message) = &mut outcome.observed {
         texts.push(message);
     }
-    if let Some(Violation { what, evidence, .. }) = &mut outcome.violation {
+    if let Some(Violation { what, evidence, cause, values, identity, .. }) = &mut outcome.violation
+    {
+        // These only repeat parts of the texts.
+        *cause = Cause::Check;
+        values.clear();
+        identity.clear();
         texts.extend(evidence.iter_mut().map(|fact| &mut fact.what).chain([what]));
     }
     for text in texts {
@@ -76,20 +82,14 @@ fn repeatability_violation(
     evidence: Vec<Evidence>,
     line: Option<&TraceLine>,
 ) -> Violation {
-    let node = line.and_then(TraceLine::node);
-    Violation {
-        invariant: REPEATABLE.id.to_owned(),
-        name: REPEATABLE.name.to_owned(),
-        formula: REPEATABLE.formula.to_owned(),
-        what: description,
-        evidence,
-        at_ns: line.map_or(0, |line| line.at_ns),
-        event: line.map_or(0, |line| line.event),
-        nodes: node.into_iter().collect(),
-        faults: Vec::new(),
-        broken: None,
-        shows_planted: false,
-    }
+    let mut failure = Failure::new(&REPEATABLE, description);
+    failure.evidence = evidence;
+    failure.nodes = line.and_then(TraceLine::node).map(NodeId).into_iter().collect();
+    Violation::new(
+        failure,
+        TrueTime(line.map_or(0, |line| line.at_ns)),
+        line.map_or(0, |line| line.event),
+    )
 }
 
 /// Returns the violation if the repeated runs did not differ.
@@ -171,7 +171,7 @@ struct SendingRecorder {
 }
 
 impl Recorder for SendingRecorder {
-    fn wants(&mut self, _: u64, _: u64, fingerprint: Fingerprint) -> bool {
+    fn wants(&mut self, _: u64, _: TrueTime, fingerprint: Fingerprint) -> bool {
         self.fingerprint = fingerprint;
         self.has_receiver
     }
@@ -199,7 +199,7 @@ struct ComparingRecorder<'a> {
 }
 
 impl Recorder for ComparingRecorder<'_> {
-    fn wants(&mut self, _: u64, _: u64, fingerprint: Fingerprint) -> bool {
+    fn wants(&mut self, _: u64, _: TrueTime, fingerprint: Fingerprint) -> bool {
         self.fingerprint = fingerprint;
         self.difference.is_none()
     }

@@ -114,7 +114,7 @@ impl FuzzCampaign<'_> {
     /// Example: there are three scenarios, and this is shard 1 of 2. Its seeds are 1, 3, 5 and so on. Runs 0 to 2 have
     /// seed 1, so run 4 is the run of the second scenario with seed 3.
     #[must_use]
-    pub fn planned_run(&self, number: u64) -> PlannedRun {
+    pub(crate) fn planned_run(&self, number: u64) -> PlannedRun {
         let scenario_count = self.scenarios.len() as u64;
         let scenario = usize::try_from(number % scenario_count).unwrap_or_default();
         self.run_after(scenario, number / scenario_count)
@@ -210,8 +210,6 @@ impl FuzzCampaign<'_> {
         })
     }
 }
-
-pub use crate::compat::campaign::fuzz::*;
 
 #[cfg(test)]
 mod tests {

@@ -3,19 +3,32 @@
 //! Threads are created only here and around searches, so a run never depends on other runs. The caller provides the
 //! thread pool and decides when to stop. This module reads no clock.
 
+#[doc(hidden)]
 pub mod audit;
-pub(crate) mod cause;
+#[doc(hidden)]
+pub mod cause;
+#[doc(hidden)]
 pub mod compare;
 mod conformance;
 mod determinism;
 mod excerpts;
-pub(crate) mod file_names;
+#[doc(hidden)]
+pub mod file_names;
+#[doc(hidden)]
 pub mod further_seeds;
+#[doc(hidden)]
 pub mod fuzz;
+#[doc(hidden)]
+pub mod investigation;
+#[doc(hidden)]
 pub mod odds;
+#[doc(hidden)]
 pub mod proof;
+#[doc(hidden)]
 pub mod recording;
-pub mod shrink;
+#[doc(hidden)]
+pub mod reduction;
+#[doc(hidden)]
 pub mod signature;
 
 pub use conformance::conformance;
@@ -119,7 +132,7 @@ pub enum RepeatedRuns {
 }
 
 /// One run in this many is made twice, with [`RepeatedRuns::Share`] and in a [`fuzz::FuzzCampaign`].
-pub const VERIFIED_ONE_IN: u64 = 16;
+pub(crate) const VERIFIED_ONE_IN: u64 = 16;
 
 /// A longer run is not repeated as a sample if it is the only one, because that would double the whole wait.
 const MAX_EVENTS_OF_SAMPLE: u64 = 200_000;
@@ -339,8 +352,6 @@ pub fn run_once(
     result.map(Result::ok).map_err(|panic| SimulatorFailure { seed, what: describe_panic(&*panic) })
 }
 
-pub use crate::compat::campaign::root::*;
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -505,7 +516,7 @@ mod tests {
 
             fn run_until(&self, seed: u64, _: &dyn Monitor) -> Result<Outcome, Cancelled> {
                 if self.0.swap(true, Ordering::Relaxed) {
-                    return Err(Cancelled { at_ns: 0, events: 0 });
+                    return Err(Cancelled { at: crate::cluster::clock::TrueTime::ZERO, events: 0 });
                 }
                 Ok(self.run(seed))
             }

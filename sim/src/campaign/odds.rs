@@ -46,21 +46,20 @@ pub fn failure_odds(
     monitor: &dyn Monitor,
 ) -> Option<Vec<FailureOdds>> {
     let violation = failed.violation.as_ref()?;
-    let fails_again = |at_ns: u64, continuation: u32| {
-        let other_seed =
-            u64::try_from(Fingerprint::of(&(failed.seed, at_ns, continuation)).0 >> 64);
+    let fails_again = |at: TrueTime, continuation: u32| {
+        let other_seed = u64::try_from(Fingerprint::of(&(failed.seed, at.0, continuation)).0 >> 64);
         let other_seed = other_seed.unwrap_or_default();
-        let outcome = prepared.run_otherwise(failed.seed, TrueTime(at_ns), other_seed, monitor)?;
+        let outcome = prepared.run_otherwise(failed.seed, at, other_seed, monitor)?;
         Some(outcome.violation.is_some_and(|other| other.invariant == violation.invariant))
     };
-    let odds_at = |at_ns: u64| {
+    let odds_at = |at: TrueTime| {
         let continuations =
-            (0..CONTINUATIONS).into_par_iter().map(|continuation| fails_again(at_ns, continuation));
+            (0..CONTINUATIONS).into_par_iter().map(|continuation| fails_again(at, continuation));
         let results: Option<Vec<bool>> = pool.install(|| continuations.collect());
         let failed = u32::try_from(results?.into_iter().filter(|failed| *failed).count()).ok()?;
-        Some(FailureOdds { at_ns, failed, futures: CONTINUATIONS })
+        Some(FailureOdds { at_ns: at.0, failed, futures: CONTINUATIONS })
     };
-    let moments = (0..FIRST_MOMENTS).map(|nth| violation.at_ns / FIRST_MOMENTS * nth);
+    let moments = (0..FIRST_MOMENTS).map(|nth| TrueTime(violation.at_ns / FIRST_MOMENTS * nth));
     let mut odds = moments.map(odds_at).collect::<Option<Vec<_>>>()?;
     // After the failure, its probability is 1.
     odds.push(FailureOdds {
@@ -72,7 +71,7 @@ pub fn failure_odds(
         let after_rise = steepest_rise(&odds)?;
         let before_ns = odds[after_rise - 1].at_ns;
         let after_ns = odds[after_rise].at_ns;
-        odds.insert(after_rise, odds_at(before_ns + (after_ns - before_ns) / 2)?);
+        odds.insert(after_rise, odds_at(TrueTime(before_ns.midpoint(after_ns)))?);
     }
     Some(odds)
 }
@@ -85,8 +84,6 @@ pub fn steepest_rise(odds: &[FailureOdds]) -> Option<usize> {
     // If several rises are equal, take the last. The run could still have held before it.
     (1..odds.len()).max_by_key(rise)
 }
-
-pub use crate::compat::campaign::odds::*;
 
 #[cfg(test)]
 mod tests {

@@ -3,17 +3,10 @@
 //! The audit runs every bug in a scenario made for it. This module tests the campaign instead, and one bug is enough for
 //! that.
 
-pub(crate) mod self_test;
+pub mod self_test;
 
-use super::SimulatorFailure;
-use super::fuzz::Shard;
-use super::shrink::Effort;
 use crate::outcome::as_hex;
-use crate::registry::{AnySystem, LoadedScenario};
-use crate::run::monitor::Monitor;
-use rayon::ThreadPool;
 use schemars::JsonSchema;
-use self_test::SelfTest;
 use serde::{Deserialize, Serialize};
 
 /// The result of planting bugs in the scenarios of one system.
@@ -53,32 +46,3 @@ impl DetectionProof {
         self.bugs > 0 && self.found.is_none()
     }
 }
-
-/// Plants the bugs of `system` in its scenarios, one after the other, until one is found or 300 runs are made. The first
-/// seed and the shard decide which bugs and seeds come first. Returns `None` if `monitor` cancelled it.
-///
-/// # Errors
-/// Fails if the simulator panicked.
-pub fn prove_detection(
-    system: &dyn AnySystem,
-    scenarios: &[LoadedScenario],
-    (first_seed, shard): (u64, Shard),
-    pool: &ThreadPool,
-    monitor: &dyn Monitor,
-) -> Result<Option<DetectionProof>, SimulatorFailure> {
-    let effort = Effort::default();
-    let has_budget = &|_| false;
-    let test = SelfTest {
-        system,
-        scenarios,
-        first_seed,
-        shard,
-        effort,
-        reduction_limit: monitor,
-        earlier: None,
-        has_budget,
-    };
-    Ok(test.run(pool, monitor)?.map(|result| result.proof))
-}
-
-pub use crate::compat::campaign::proof::*;

@@ -9,7 +9,7 @@ use std::fmt::Debug;
 
 /// Extracts values from a durable record or a reply. Calls the closure with a node, a key, and the value that the node
 /// shows for the key.
-pub type ValueExtractor<M, K, V> = fn(&Event<'_, M>, &mut dyn FnMut(NodeId, K, V));
+pub(crate) type ValueExtractor<M, K, V> = fn(&Event<'_, M>, &mut dyn FnMut(NodeId, K, V));
 
 #[derive(Debug)]
 struct ShownValue<K, V> {

@@ -4,7 +4,6 @@
 //! served.
 
 use super::{Check, CopyableCheck, Property, PropertyCounts, Report, View};
-use crate::cluster::client_of;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Client, Event, EventKind, EventKinds};
 use interregnum_core::{CallId, Machine, NodeId, NodeSet, Span, StableHash};
@@ -109,17 +108,17 @@ impl<M: Machine> Check<M> for CallsAnswered {
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
         let now = view.now();
         match event {
-            Event::Calm { core } => {
-                self.healed = Some(*core);
+            Event::Calm { healed } => {
+                self.healed = Some(*healed);
                 self.bound = self.bound + view.calm_allowance();
                 self.watched_until = now.after(self.calm_length + view.calm_allowance());
-                self.unanswered_calls.retain(|_, call| core.contains(call.node));
+                self.unanswered_calls.retain(|_, call| healed.contains(call.node));
                 for (_, call) in self.unanswered_calls.iter_mut() {
                     call.due_since = now;
                 }
             }
             // The operator's calls need no reply.
-            Event::Called { process, id, .. } if client_of(*id) != Some(Client::OPERATOR) => {
+            Event::Called { process, id, .. } if Client::of(*id) != Client::OPERATOR => {
                 let is_tracked = match self.healed {
                     None => self.includes_earlier_calls,
                     Some(healed) => {

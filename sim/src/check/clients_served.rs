@@ -1,5 +1,6 @@
 //! The ready-made liveness check: clients are served after the faults.
 
+use super::promise::Excuses;
 use super::promise::{Core, Demand, Lapse, Promise};
 use super::{Check, CopyableCheck, Property, PropertyCounts, Report, View};
 use crate::cluster::clock::TrueTime;
@@ -105,7 +106,7 @@ impl<M: Machine> ClientsServed<M> {
     #[doc(hidden)]
     #[must_use]
     pub const fn under_constant_faults(mut self, applies: bool) -> Self {
-        self.promise.has_further_excuses = applies;
+        self.promise.excuses = if applies { Excuses::Further } else { Excuses::Usual };
         self.is_lasting = applies;
         self
     }
@@ -199,9 +200,9 @@ impl<M: Machine> Check<M> for ClientsServed<M> {
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
         match *event {
-            Event::Calm { core } => {
+            Event::Calm { healed } => {
                 self.unanswered_calls.clear();
-                self.phase = if core.is_empty() { Phase::Settled } else { Phase::Due };
+                self.phase = if healed.is_empty() { Phase::Settled } else { Phase::Due };
                 // The time for an update counts from the first one that a client asks for.
                 if self.phase == Phase::Due && self.asked_at.is_some() && self.is_read.is_none() {
                     self.demand_first_answers(report);
@@ -209,6 +210,7 @@ impl<M: Machine> Check<M> for ClientsServed<M> {
                     report.demand(&self.promise, Demand::Withdrawn);
                 }
             }
+            Event::Asked { client, .. } if client.is_of_script() => {}
             Event::Asked { id, call, .. } if self.is_read.is_none_or(|is_read| !is_read(call)) => {
                 self.on_call(id, view.now(), report);
             }

@@ -1,4 +1,4 @@
-//! Two properties that are checked for every system: no process panics, and a run can be repeated.
+//! The properties that are checked for every system: no process panics, a run can be repeated, and its script does not panic.
 //!
 //! Scenarios and planted bugs can name these properties like those of a system.
 
@@ -9,6 +9,21 @@ pub static PANIC: Property = Property::invariant(
     "panic",
     "no process panics",
     "a process accepts every input, or halts with a reason",
+);
+
+/// The script of a run does not panic.
+pub static SCRIPT: Property = Property::invariant(
+    "script",
+    "the assertions of the script hold",
+    "the script comes to its end without a panic",
+);
+
+/// The limits of a scenario are kept. Only a scenario that expects this property to fail judges them in this form, to show a
+/// planted bug that does nothing worse than to break a limit.
+pub static LIMIT: Property = Property::liveness(
+    "limit",
+    "the limits of the scenario are kept",
+    "no measure or count is beyond its limit in `expect`",
 );
 
 /// A run depends only on its scenario and seed.
@@ -41,8 +56,8 @@ pub const PROGRAMS_NOT_READY: &str = "programs_not_ready";
 
 /// Returns all common properties.
 #[must_use]
-pub fn common_properties() -> [Property; 2] {
-    [PANIC, REPEATABLE]
+pub(crate) fn common_properties() -> [Property; 3] {
+    [PANIC, REPEATABLE, SCRIPT]
 }
 
 /// Returns true if this is the id of a common property.
@@ -50,5 +65,3 @@ pub fn common_properties() -> [Property; 2] {
 pub fn is_common_property(id: &str) -> bool {
     common_properties().iter().any(|property| property.id == id)
 }
-
-pub use crate::compat::check::common::*;

@@ -1,6 +1,5 @@
 //! The name of an event, by which a check refers to it in its evidence.
 
-use crate::cluster::client_of;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Client, Event, EventKind};
 use interregnum_core::{Machine, ProcessId};
@@ -21,7 +20,7 @@ impl EventName {
     pub fn of<M: Machine>(event: &Event<'_, M>, at: TrueTime) -> Self {
         let client = match *event {
             Event::Asked { client, .. } | Event::Answered { client, .. } => Some(client),
-            Event::Called { id, .. } | Event::Replied { id, .. } => client_of(id),
+            Event::Called { id, .. } | Event::Replied { id, .. } => Some(Client::of(id)),
             _ => None,
         };
         Self { at, kind: event.kind(), process: event.process(), client }

@@ -84,6 +84,18 @@ pub struct Highlight {
     pub kind: HighlightKind,
     /// A description of the event.
     pub what: String,
+    /// The fault that has begun or ended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fault: Option<HighlightedFault>,
+}
+
+/// The fault of a highlight. Its beginning and its end have the same.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct HighlightedFault {
+    /// The fault's number in the plan. The cuts of the calm phase have none.
+    pub number: Option<u32>,
+    /// The fault's kind.
+    pub kind: String,
 }
 
 /// The kinds of highlights.

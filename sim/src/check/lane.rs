@@ -2,6 +2,7 @@
 //! one process at a time should hold.
 
 use crate::cluster::clock::TrueTime;
+use interregnum_core::{NodeId, ProcessId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -23,6 +24,9 @@ pub struct RoleLane {
     /// Periods with additional information.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stretches: Vec<LanePeriod>,
+    /// True if the role belongs to a lower layer of the system, such as the leader of its log.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_of_lower_layer: bool,
 }
 
 /// The verb of results that do not contain one.
@@ -60,23 +64,59 @@ pub struct ReportTable {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Term")]
 pub struct HolderTerm {
-    /// The holder, with any detail that distinguishes this term from others: `n1/p2, e7`.
+    /// The holder: `n1/p2`.
     pub who: String,
+    /// The node of the holder, if that is a process.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node: Option<u8>,
+    /// A detail that distinguishes this term from others: `e7`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<String>,
     /// The virtual time at which it began.
     pub from_ns: u64,
     /// The virtual time at which it ended, and the reason. `None` if it has not ended.
     pub ended: Option<(u64, String)>,
 }
 
+/// The holder of a role: a node, a process, or anything else with a name.
+#[derive(Clone, Debug)]
+pub struct Holder {
+    name: String,
+    node: Option<NodeId>,
+}
+
+impl From<NodeId> for Holder {
+    fn from(node: NodeId) -> Self {
+        Self { name: node.to_string(), node: Some(node) }
+    }
+}
+
+impl From<ProcessId> for Holder {
+    fn from(process: ProcessId) -> Self {
+        Self { name: process.to_string(), node: Some(process.node) }
+    }
+}
+
+impl From<String> for Holder {
+    fn from(name: String) -> Self {
+        Self { name, node: None }
+    }
+}
+
 impl HolderTerm {
-    /// Returns the holder, and the detail that distinguishes this term: `n1/p2` and `e7` for `n1/p2, e7`.
-    #[doc(hidden)]
+    /// Returns a term that has not ended.
     #[must_use]
-    pub fn holder_and_detail(&self) -> (&str, Option<&str>) {
-        match self.who.split_once(", ") {
-            // The holder may be a set of nodes.
-            Some((holder, detail)) if !holder.starts_with('{') => (holder, Some(detail)),
-            _ => (&self.who, None),
+    pub fn new(holder: impl Into<Holder>, TrueTime(from_ns): TrueTime) -> Self {
+        let Holder { name, node } = holder.into();
+        Self { who: name, node: node.map(|node| node.0), detail: None, from_ns, ended: None }
+    }
+
+    /// Returns the holder with the detail: `n1/p2, e7`.
+    #[must_use]
+    pub fn full_name(&self) -> String {
+        match &self.detail {
+            Some(detail) => format!("{}, {detail}", self.who),
+            None => self.who.clone(),
         }
     }
 }
@@ -88,8 +128,14 @@ impl RoleLane {
         Self { name: name.to_owned(), verb: verb.to_owned(), ..Self::default() }
     }
 
+    /// Returns true if the holders of the lane are leaders.
+    #[must_use]
+    pub fn has_leaders(&self) -> bool {
+        self.verb == "led"
+    }
+
     /// Begins a new term. The previous holder's term ends, even if that process does not know it.
-    pub fn begin(&mut self, holder: String, TrueTime(at_ns): TrueTime) {
+    pub fn begin(&mut self, holder: impl Into<Holder>, TrueTime(at_ns): TrueTime) {
         if let Some(last) = self.terms.last_mut().filter(|last| last.ended.is_none()) {
             last.ended = Some((at_ns, "replaced".to_owned()));
         }
@@ -97,8 +143,8 @@ impl RoleLane {
     }
 
     /// Begins a new term without ending the previous one. Then the lane shows how long a former holder went on.
-    pub fn begin_beside(&mut self, holder: String, TrueTime(at_ns): TrueTime) {
-        self.terms.push(HolderTerm { who: holder, from_ns: at_ns, ended: None });
+    pub fn begin_beside(&mut self, holder: impl Into<Holder>, at: TrueTime) {
+        self.terms.push(HolderTerm::new(holder, at));
     }
 
     /// Limits the size of the lane, after its terms have been counted.
@@ -188,7 +234,7 @@ mod tests {
     fn gaps_between_terms_have_reasons() {
         let term = |from_ns, to: u64, why: &str| {
             let ended = (to > 0).then(|| (to, why.to_owned()));
-            HolderTerm { who: String::new(), from_ns, ended }
+            HolderTerm { ended, ..HolderTerm::new(NodeId(0), TrueTime(from_ns)) }
         };
         let terms = vec![term(10, 50, "died"), term(20, 30, "left"), term(60, 70, "left")];
         let mut lane = RoleLane { name: "role 0".to_owned(), terms, ..RoleLane::default() };

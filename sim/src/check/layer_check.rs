@@ -14,9 +14,10 @@ use crate::check::{
 use crate::cluster::CrashedStep;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Event, EventKind, EventKinds};
+use crate::cluster::translation::Translation;
 use interregnum_core::networked::{DiskRequest, Message, Networked, RecordStored, SharesDisks};
 use interregnum_core::{
-    Contains, DiskPlace, DiskSlot, FingerprintHasher, Layered, Layers, Machine, ProcessId, Volume,
+    Contains, DiskPlace, FingerprintHasher, Layered, Layers, Machine, ProcessId, Volume,
 };
 
 /// The events that end a leader's term without any action of the leader.
@@ -63,7 +64,7 @@ impl<U: Layered<L>, L: Machine> LayerCheck<U, L> {
     /// Reports the leaders of the layer in a lane with this name.
     #[must_use]
     pub fn with_leader_lane(mut self, name: &str) -> Self {
-        self.leader_lane = Some(RoleLane::new(name, "led"));
+        self.leader_lane = Some(RoleLane { is_of_lower_layer: true, ..RoleLane::new(name, "led") });
         self.interest = self.interest.union(PROCESS_ENDS);
         self
     }
@@ -100,7 +101,7 @@ impl<U: Machine, L: Machine, C: ?Sized> LayerCheck<U, L, C> {
             }
             let Some(leader) = *node else { continue };
             match kind {
-                HighlightKind::Rose => leader_lane.begin(leader.to_string(), now),
+                HighlightKind::Rose => leader_lane.begin(leader, now),
                 _ => leader_lane.end(&leader.to_string(), now, "gave up"),
             }
             *kind = HighlightKind::Below;
@@ -276,81 +277,49 @@ fn disk_request_as_write<'a, M: SharesDisks>(
 /// Translates an event of the whole system for the layer. Returns `None` if the event does not concern the layer.
 #[must_use]
 pub fn layer_event<'a, U: Layered<L>, L: Machine>(event: &Event<'a, U>) -> Option<Event<'a, L>> {
-    if event.process().is_some_and(|process| process.part != U::PART) {
+    let is_of_other_process = event.process().is_some_and(|process| process.part != U::PART);
+    if is_of_other_process || event.kind() == EventKind::ToldExit {
         return None;
     }
-    Some(match *event {
-        Event::Sent { id, from, to, message } => {
-            Event::Sent { id, from, to, message: message.as_lower()? }
-        }
-        Event::Delivered { id, from, to, message } => {
-            Event::Delivered { id, from, to, message: message.as_lower()? }
-        }
-        Event::Dropped { id, from, to, message, why } => {
-            Event::Dropped { id, from, to, message: message.as_lower()?, why }
-        }
-        Event::Fired { process, timer } => Event::Fired { process, timer: timer.as_lower()? },
-        Event::Notified { from, to, notice } => {
-            Event::Notified { from, to, notice: notice.as_lower()? }
-        }
-        Event::Noticed { from, to, notice } => {
-            Event::Noticed { from, to, notice: notice.as_lower()? }
-        }
-        Event::ToldExit { .. } => return None,
-        Event::Asked { client, id, to, call } => {
-            Event::Asked { client, id, to, call: call.as_lower()? }
-        }
-        Event::Called { process, id, call } => {
-            Event::Called { process, id, call: call.as_lower()? }
-        }
-        Event::Replied { process, id, reply } => {
-            Event::Replied { process, id, reply: reply.as_lower()? }
-        }
-        Event::Answered { client, id, reply } => {
-            Event::Answered { client, id, reply: reply.as_lower()? }
-        }
-        Event::Probe { process, name } => Event::Probe { process, name },
-        Event::Fact { process, fact } => Event::Fact { process, fact: fact.as_lower()? },
-        Event::Booted { process, incarnation } => Event::Booted { process, incarnation },
-        Event::Crashed { process, why } => Event::Crashed { process, why },
-        Event::Halted { process, reason } => Event::Halted { process, reason },
-        Event::Paused { process } => Event::Paused { process },
-        Event::Resumed { process } => Event::Resumed { process },
-        Event::ClockChanged { node, change } => Event::ClockChanged { node, change },
-        Event::FaultBegan { index, kind, nodes } => Event::FaultBegan { index, kind, nodes },
-        Event::FaultEnded { index, kind } => Event::FaultEnded { index, kind },
-        Event::Calm { core } => Event::Calm { core },
-        ref on_disk => return layer_disk_event(on_disk),
-    })
+    event.translated::<L, ToLayer>()
 }
 
-/// Translates an event of a disk. Returns `None` if it concerns a place or a record that the layer does not have.
-fn layer_disk_event<'a, U: Layered<L>, L: Machine>(event: &Event<'a, U>) -> Option<Event<'a, L>> {
-    Some(match *event {
-        Event::Written { process, at, record } => {
-            Event::Written { process, at: U::place(at)?, record: record.as_lower()? }
-        }
-        Event::Durable { node, at, by, record } => {
-            Event::Durable { node, at: U::place(at)?, by, record: record.as_lower()? }
-        }
-        Event::Erased { node, volume, slots, by } => {
-            Event::Erased { node, volume: layer_volume::<U, L>(volume)?, slots, by }
-        }
-        Event::Forgotten { node, at, by } => Event::Forgotten { node, at: U::place(at)?, by },
-        Event::Damaged { node, at, harm, record } => {
-            Event::Damaged { node, at: U::place(at)?, harm, record }
-        }
-        Event::Replaced { node } => Event::Replaced { node },
-        Event::Misread { process, at, stale } => {
-            Event::Misread { process, at: U::place(at)?, stale }
-        }
-        Event::DiskDone { process, ticket, end } => {
-            Event::DiskDone { process, ticket: ticket.as_lower()?, end }
-        }
-        _ => return None,
-    })
-}
+struct ToLayer;
 
-fn layer_volume<U: Layered<L>, L: Machine>(volume: Volume) -> Option<Volume> {
-    Some(U::place(DiskPlace { volume, slot: DiskSlot(0) })?.volume)
+impl<U: Layered<L>, L: Machine> Translation<U, L> for ToLayer {
+    fn message(message: &U::Message) -> Option<&L::Message> {
+        message.as_lower()
+    }
+
+    fn timer(timer: &U::Timer) -> Option<&L::Timer> {
+        timer.as_lower()
+    }
+
+    fn record(record: &U::Record) -> Option<&L::Record> {
+        record.as_lower()
+    }
+
+    fn ticket(ticket: &U::Ticket) -> Option<&L::Ticket> {
+        ticket.as_lower()
+    }
+
+    fn call(call: &U::Call) -> Option<&L::Call> {
+        call.as_lower()
+    }
+
+    fn reply(reply: &U::Reply) -> Option<&L::Reply> {
+        reply.as_lower()
+    }
+
+    fn notice(notice: &U::Notice) -> Option<&L::Notice> {
+        notice.as_lower()
+    }
+
+    fn fact(fact: &U::Fact) -> Option<&L::Fact> {
+        fact.as_lower()
+    }
+
+    fn place(at: DiskPlace) -> Option<DiskPlace> {
+        U::place(at)
+    }
 }

@@ -8,6 +8,7 @@
 mod agreement;
 pub(crate) mod assertions;
 mod calls_answered;
+pub mod cause;
 mod clients_served;
 pub mod common;
 mod copyable_check;
@@ -15,14 +16,19 @@ mod curve;
 mod event_name;
 mod finding;
 mod judge;
-pub(crate) mod lane;
+#[doc(hidden)]
+pub mod lane;
 mod layer_check;
 pub mod leases;
 pub mod linear;
 mod linearizability;
+#[doc(hidden)]
+pub mod outside_parts;
 pub mod planted_bugs;
-pub(crate) mod progress;
-pub(crate) mod promise;
+#[doc(hidden)]
+pub mod progress;
+#[doc(hidden)]
+pub mod promise;
 mod property_counts;
 mod recent_calls;
 mod role_timeline;
@@ -33,15 +39,17 @@ mod sufficient_sets;
 pub mod transactions;
 mod view;
 
-pub use agreement::{Agreement, ValueExtractor};
+pub use agreement::Agreement;
 pub use calls_answered::CallsAnswered;
 pub use clients_served::ClientsServed;
 pub use copyable_check::CopyableCheck;
 pub use curve::Curve;
 pub use event_name::EventName;
-pub use finding::{Evidence, Finding, Highlight, HighlightKind, Property, PropertyKind};
+pub use finding::{
+    Evidence, Finding, Highlight, HighlightKind, HighlightedFault, Property, PropertyKind,
+};
 pub use judge::Judge;
-pub use lane::{HolderTerm, LanePeriod, ReportTable, RoleLane};
+pub use lane::{Holder, HolderTerm, LanePeriod, ReportTable, RoleLane};
 pub use layer_check::{LayerCheck, layer_event};
 pub use linearizability::{
     CallOutcome, Linearizability, OperationDecoder, RequestedOperation, without_expected_results,
@@ -55,7 +63,10 @@ pub use still_cluster::StillCluster;
 pub use strict_linearizability::StrictLinearizability;
 pub use sufficient_sets::SufficientSets;
 pub use view::View;
+#[doc(hidden)]
+pub use view::{ErasedCluster, TypedCluster};
 
+use crate::check::cause::{Cause, QuotedLine};
 use crate::cluster::CrashedStep;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Event, EventKinds};
@@ -197,6 +208,11 @@ pub struct FailureDetails {
     pub evidence: Vec<Evidence>,
     /// The nodes involved.
     pub nodes: NodeSet,
+    pub(crate) cause: Cause,
+    pub(crate) last_lines: Vec<QuotedLine>,
+    pub(crate) values: Vec<String>,
+    /// True if it counts although nodes differ in settings.
+    pub(crate) is_certain: bool,
 }
 
 impl Failure {
@@ -209,8 +225,37 @@ impl Failure {
             what: description.into(),
             evidence: Vec::new(),
             nodes: NodeSet::EMPTY,
+            cause: Cause::Check,
+            last_lines: Vec::new(),
+            values: Vec::new(),
+            is_certain: false,
         };
         Self(Box::new((details, Vec::new())))
+    }
+
+    /// Creates a violation of `property` whose cause gives its sentence.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn caused_by(property: &'static Property, cause: Cause) -> Self {
+        let sentence = cause.describe(&|node| node.to_string());
+        let mut failure = Self::new(property, sentence.unwrap_or_default());
+        failure.cause = cause;
+        failure
+    }
+
+    /// Adds the lines that a program has printed before the failure.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_last_lines(mut self, lines: Vec<QuotedLine>) -> Self {
+        self.last_lines = lines;
+        self
+    }
+
+    /// Names a value of a client that is lost or stale. The explanation follows it through the cluster.
+    #[must_use]
+    pub fn about_value(mut self, value: impl ToString) -> Self {
+        self.values.push(value.to_string());
+        self
     }
 
     /// Marks the failure as a claim that contradicts the messages or the disk.
@@ -250,7 +295,7 @@ impl Failure {
 
     /// Returns true if a liveness property failed: the run made no progress, but did nothing wrong.
     #[must_use]
-    pub fn is_liveness_failure(&self) -> bool {
+    pub(crate) fn is_liveness_failure(&self) -> bool {
         self.property.kind == PropertyKind::Liveness
     }
 
@@ -282,10 +327,19 @@ const MAX_LATER_FAILURES: usize = 64;
 #[derive(Clone, Debug)]
 pub(crate) enum Remark {
     Note(String),
-    /// A wait that began at this time, and that did not fail the run although it outlasted its limit.
-    Excused(TrueTime, String),
+    Excused(ExcusedWait),
     Untested(String),
     Suspicion(String),
+    LoadNotCarried(String),
+}
+
+/// A wait that did not fail the run, although it outlasted its limit.
+#[derive(Clone, Debug)]
+pub(crate) struct ExcusedWait {
+    pub(crate) property: &'static str,
+    pub(crate) since: TrueTime,
+    pub(crate) text: String,
+    pub(crate) has_proof: bool,
 }
 
 /// Collects the findings of checks.
@@ -295,7 +349,7 @@ pub struct Report {
     /// The failures after the first one. They count if the user knows that one already.
     pub(crate) later_failures: Vec<Failure>,
     /// A failure that counts only if the faults have not changed for a time, by default that of a recovery.
-    pub(crate) failure_if_stable: Option<(Failure, Option<Span>)>,
+    pub(crate) failure_if_stable: Option<(Failure, Span)>,
     pub(crate) highlights: Vec<(Option<NodeId>, HighlightKind, String)>,
     /// `None` if nothing measures the facts, as in a search.
     pub(crate) progress: Option<Vec<(TrueTime, Progress)>>,
@@ -304,7 +358,9 @@ pub struct Report {
     pub(crate) remarks: Vec<Remark>,
     /// The properties that are not judged in this run.
     pub(crate) excused: Vec<&'static str>,
-    /// Those of the `excused` properties that have failed since this list was last emptied.
+    /// The properties of liveness, if nodes differ in settings. Only a failure that is certain counts for them.
+    pub(crate) doubted: Vec<&'static str>,
+    /// Those of the `excused` and `doubted` properties that have failed since this list was last emptied.
     pub(crate) waived_properties: Vec<&'static str>,
     /// True if anything was reported since a run cleared this flag. A run tests it after nearly every event.
     pub(crate) has_findings: bool,
@@ -321,13 +377,18 @@ impl Report {
     #[cold]
     pub fn fail(&mut self, failure: Failure) {
         self.has_findings = true;
-        if self.excused.contains(&failure.property.id) {
+        if self.waives(&failure) {
             self.waived_properties.push(failure.property.id);
         } else if self.failure.is_none() {
             self.failure = Some(failure);
         } else if self.later_failures.len() < MAX_LATER_FAILURES {
             self.later_failures.push(failure);
         }
+    }
+
+    pub(crate) fn waives(&self, failure: &Failure) -> bool {
+        let id = failure.property.id;
+        self.excused.contains(&id) || self.doubted.contains(&id) && !failure.is_certain
     }
 
     #[inline]
@@ -349,16 +410,10 @@ impl Report {
     }
 
     /// Reports a failure that is allowed while faults change. It counts if enough nodes can serve and nothing has
-    /// changed for longer than the system needs to recover. That needs a system with a `service` property.
-    pub fn fail_if_stable(&mut self, failure: Failure) {
-        self.has_findings = true;
-        self.failure_if_stable.get_or_insert((failure, None));
-    }
-
-    /// Like [`Self::fail_if_stable`], for a rule that needs no clients, and so holds already after `quiet_time`.
+    /// changed for `quiet_time`. That needs a system with a `service` property.
     pub fn fail_if_stable_for(&mut self, quiet_time: Span, failure: Failure) {
         self.has_findings = true;
-        self.failure_if_stable.get_or_insert((failure, Some(quiet_time)));
+        self.failure_if_stable.get_or_insert((failure, quiet_time));
     }
 
     /// Adds a note to the result, about something that the check has let pass. Summaries count the runs with each text,
@@ -426,6 +481,7 @@ impl Report {
             node: node.map(|node| node.0),
             kind,
             what,
+            fault: None,
         })
     }
 }
@@ -443,5 +499,3 @@ pub(crate) fn finding(counts: &PropertyCounts, failure: Option<&Failure>) -> Fin
         _ => Finding::Held,
     }
 }
-
-pub use crate::compat::check::*;

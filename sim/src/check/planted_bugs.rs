@@ -62,34 +62,18 @@ pub struct BugExemption {
 /// Decides for each rule of a machine whether the correct answer or that of a planted bug applies, and counts the
 /// answers that differ. The macro [`planted_bugs!`](crate::planted_bugs) wraps it in a type of the system, which then
 /// implements the machine's rules.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct BugSwitch<B> {
     /// The planted bug. `None` if all rules are correct.
     bug: Option<B>,
-    /// The planted bug, if it has no variant in `B`.
-    added_bug: Option<&'static PlantedBug>,
     deviations: Arc<AtomicU64>,
-}
-
-/// Traces can contain this text, so it keeps the former name of the type.
-impl<B: fmt::Debug> fmt::Debug for BugSwitch<B> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { bug, deviations, .. } = self;
-        f.debug_struct("Planted").field("bug", bug).field("deviations", deviations).finish()
-    }
 }
 
 impl<B: Copy + PartialEq> BugSwitch<B> {
     /// Creates a switch for this bug, or for correct rules.
     #[must_use]
     pub fn new(bug: Option<B>) -> Self {
-        Self { bug, added_bug: None, deviations: Arc::new(AtomicU64::new(0)) }
-    }
-
-    /// Creates a switch for a bug that has no variant in `B`.
-    #[must_use]
-    pub fn of_added(bug: &'static PlantedBug) -> Self {
-        Self { added_bug: Some(bug), ..Self::new(None) }
+        Self { bug, deviations: Arc::new(AtomicU64::new(0)) }
     }
 
     /// Returns the planted bug, if there is one.
@@ -102,17 +86,6 @@ impl<B: Copy + PartialEq> BugSwitch<B> {
     /// differ.
     pub fn answer<T: PartialEq>(&self, bug: B, correct: T, wrong: impl FnOnce() -> T) -> T {
         if self.bug == Some(bug) { self.deviate(correct, wrong()) } else { correct }
-    }
-
-    /// Like [`Self::answer`], for the added bug with this short id, such as `D29`.
-    pub fn answer_added<T: PartialEq>(
-        &self,
-        bug: &str,
-        correct: T,
-        wrong: impl FnOnce() -> T,
-    ) -> T {
-        let is_planted = self.added_bug.is_some_and(|added| added.bug == bug);
-        if is_planted { self.deviate(correct, wrong()) } else { correct }
     }
 
     #[cold]
@@ -175,12 +148,8 @@ impl<B> Hash for BugSwitch<B> {
 /// - `MUTANTS` and `EXEMPT`, which the system returns from `System::mutants` and `System::exempt`,
 /// - `Planted`, the rules with one bug or none.
 ///
-/// A new variant would break programs that match on a released `Bug`. So rows can also follow the word `added`, before
-/// `exempt`. They have no variant, and are named by their id.
-///
 /// If the machine has a trait of rules, [`planted_rules!`](crate::planted_rules) implements it for `Planted`. Otherwise
-/// the machine calls [`answer`](crate::check::planted_bugs::BugSwitch::answer) or
-/// [`answer_added`](crate::check::planted_bugs::BugSwitch::answer_added) where a bug changes a decision.
+/// the machine calls [`answer`](crate::check::planted_bugs::BugSwitch::answer) where a bug changes a decision.
 #[macro_export]
 macro_rules! planted_bugs {
     (@also) => { &[] };
@@ -193,8 +162,6 @@ macro_rules! planted_bugs {
         system $system:literal, scenarios in $folder:literal;
         $($bug:literal $variant:ident = $name:literal, caught by $expected:literal $(, $searched:ident)?:
             $defect:literal $(, or by $also:expr)?;)*
-        $(added $($added_bug:literal = $added_name:literal, caught by $added_expected:literal:
-            $added_defect:literal $(, or by $added_also:expr)?;)*)?
         $(exempt $($exempt_bug:literal = $exempt_name:literal: $why:literal;)*)?
     ) => {
         /// The planted bugs, named after their defects.
@@ -212,15 +179,7 @@ macro_rules! planted_bugs {
             also: $crate::planted_bugs!(@also $($also)?),
             scenario: Some(include_str!(concat!($folder, "/", $system, "/", $name, ".json"))),
             search: $crate::planted_bugs!(@search $($searched $folder $system $name)?),
-        },)* $($($crate::check::PlantedBug {
-            id: concat!($system, "/", $added_name),
-            bug: $added_bug,
-            defect: $added_defect,
-            expected: $added_expected,
-            also: $crate::planted_bugs!(@also $($added_also)?),
-            scenario: Some(include_str!(concat!($folder, "/", $system, "/", $added_name, ".json"))),
-            search: None,
-        },)*)?];
+        },)*];
 
         /// The known bugs that the system cannot have.
         pub const EXEMPT: &[$crate::check::BugExemption] = &[$($($crate::check::BugExemption {
@@ -239,10 +198,7 @@ macro_rules! planted_bugs {
             pub fn of(planted_bug: Option<&$crate::check::PlantedBug>) -> Self {
                 let bugs = [$(Bug::$variant),*];
                 let index = planted_bug.and_then(|bug| MUTANTS.iter().position(|row| row.id == bug.id));
-                Self(match index.filter(|index| *index >= bugs.len()) {
-                    Some(index) => $crate::check::planted_bugs::BugSwitch::of_added(&MUTANTS[index]),
-                    None => $crate::check::planted_bugs::BugSwitch::new(index.map(|index| bugs[index])),
-                })
+                Self($crate::check::planted_bugs::BugSwitch::new(index.map(|index| bugs[index])))
             }
         }
 
@@ -267,11 +223,11 @@ macro_rules! planted_bugs {
 ///         MinorityQuorum => (votes + 1) * 2 > members,
 ///         AnyVoteCounts(correct) => correct || votes > 0;
 ///     fn may_lead_with(promises: u32, members: u32) -> bool, like is_quorum:
-///         "P42" => true;
+///         LeadsWithoutPromises => true;
 /// }
 /// ```
 ///
-/// A bug is a variant of `Bug`, or the id of an `added` one. A name in parentheses after it receives the correct
+/// A bug is a variant of `Bug`. A name in parentheses after it receives the correct
 /// answer. Each wrong answer that differs from the correct one counts as a deviation.
 ///
 /// Without one of its bugs, a rule answers as the value after `from` does. A rule that is `like` another one passes its
@@ -280,14 +236,12 @@ macro_rules! planted_bugs {
 macro_rules! planted_rules {
     (@base $planted:ident, $correct_rules:ident, $rule:ident $args:tt) => { $correct_rules.$rule $args };
     (@base $planted:ident, $correct_rules:ident, $rule:ident $args:tt $like:ident) => { $planted.$like $args };
-    (@answer $planted:ident, $bug:ident, $($answers:tt)*) => { $planted.answer(Bug::$bug, $($answers)*) };
-    (@answer $planted:ident, $id:literal, $($answers:tt)*) => { $planted.answer_added($id, $($answers)*) };
     ($(
         impl $rules:ident from $correct_rules:ident;
         $(
             fn $rule:ident $(<$param:ident $(: $bound:path)?>)? ($($arg:ident: $arg_type:ty),*) -> $answer_type:ty
                 $(, like $like:ident)?:
-                $($bug:tt $(($correct:ident))? => $wrong:expr),+;
+                $($bug:ident $(($correct:ident))? => $wrong:expr),+;
         )*
     )*) => {$(
         impl $rules for Planted {$(
@@ -295,7 +249,7 @@ macro_rules! planted_rules {
                 let answer = $crate::planted_rules!(@base self, $correct_rules, $rule ($($arg),*) $($like)?);
                 $(
                     $(let $correct = Clone::clone(&answer);)?
-                    let answer = $crate::planted_rules!(@answer self, $bug, answer, || $wrong);
+                    let answer = self.answer(Bug::$bug, answer, || $wrong);
                 )+
                 answer
             }
@@ -372,5 +326,3 @@ impl<M: Machine> Check<M> for DeviationCounter<M> {
         self.counters.iter().map(|counter| counter.load(Ordering::Relaxed)).sum()
     }
 }
-
-pub use crate::compat::check::planted_bugs::*;

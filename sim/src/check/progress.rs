@@ -16,6 +16,9 @@ pub enum Progress {
     Role(Cow<'static, str>, RoleChange),
     /// A job that computes in steps has changed.
     Job(JobChange),
+    /// The cluster has done its part for a request, which now waits for a part of the test that a fault has hit. Such a part
+    /// stands for something outside the cluster, so this ends an outage as a result does.
+    HandedToOutside,
 }
 
 /// A change of one role.
@@ -28,23 +31,31 @@ pub enum RoleChange {
     Loses(ProcessId),
     /// The process has given the role up on request, so the next leader is no failover.
     Resigns(ProcessId),
+    /// Like `Resigns`, but a client has asked for that, and so its wait for the next leader is no outage.
+    IsReleased(ProcessId),
     /// From now on, some process should lead, or none needs to.
     Wanted(bool),
 }
 
-/// A change of a job. Each `work` is the time that the steps take without faults and without checkpoints.
+/// A change of a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-#[expect(missing_docs, reason = "the line of each variant explains its fields")]
 pub enum JobChange {
     /// The job has completed a step.
-    Step { work: Span },
+    Step(JobStep),
     /// The job is in the middle of a step when the measures end.
-    PartOfStep { work: Span },
-    /// The job has returned to a checkpoint, which is `lost_steps` earlier.
-    Rollback { lost_steps: u64, work: Span },
-    /// The job has stood still for this time. It still does if `is_open`, which is only reported when the measures end.
-    Standstill { length: Span, is_open: bool },
+    PartOfStep(JobStep),
+    /// The job has returned to a checkpoint, and has lost this many steps.
+    Rollback(u64),
+}
+
+/// All that makes a step rightly take longer than in a quiet run.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct JobStep {
+    /// The most ranks that one node computes. It is above 1 in a job that has shrunk.
+    pub ranks_of_node: u64,
+    /// The time for the checkpoint that this step saves.
+    pub checkpoint: Span,
 }
 
 impl Progress {

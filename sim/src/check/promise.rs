@@ -5,28 +5,33 @@ use super::{Failure, Property};
 use crate::cluster::clock::TrueTime;
 use interregnum_core::{NodeSet, Span};
 use std::fmt;
-use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
 
 type Describe = dyn Fn(&Lapse) -> Failure + Send + Sync;
+
+/// The situations in which a promise need not be kept.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Excuses {
+    Usual,
+    /// Also a start without service, a run without faults, a fault of clocks, and a node that recovers.
+    Further,
+}
 
 /// The promise that some progress comes within a limit. Its clones share one stopwatch in a run.
 #[derive(Clone)]
 pub struct Promise {
     pub(crate) property: &'static Property,
     pub(crate) limit: Span,
-    /// True if a test states the limit for the calm phase, so that it applies earlier only under constant faults.
-    pub(crate) has_further_excuses: bool,
+    /// `Further` if a test states the limit for the calm phase, so that it applies earlier only under constant faults.
+    pub(crate) excuses: Excuses,
     /// The state of things while progress is due, such as `clients waited`.
     pub(crate) wait: Arc<str>,
     pub(crate) describe: Arc<Describe>,
 }
 
-// Released types that hold a promise have these traits. Its function only makes a text.
-impl UnwindSafe for Promise {}
-impl RefUnwindSafe for Promise {}
-
 impl Promise {
+    pub(crate) const CLIENTS_WAITED: &str = "clients waited";
+
     /// `describe` words the failure. Its words before the first semicolon identify stored findings.
     pub fn new(
         property: &'static Property,
@@ -37,8 +42,8 @@ impl Promise {
         Self {
             property,
             limit,
-            has_further_excuses: false,
-            wait: "clients waited".into(),
+            excuses: Excuses::Usual,
+            wait: Self::CLIENTS_WAITED.into(),
             describe,
         }
     }

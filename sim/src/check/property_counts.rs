@@ -1,5 +1,6 @@
 //! The counts that a check keeps for each property.
 
+use crate::check::cause::Cause;
 use crate::check::linear::Overload;
 use crate::check::{Failure, Property};
 use crate::cluster::clock::TrueTime;
@@ -80,6 +81,14 @@ impl PropertyCounts {
     pub fn violation(&mut self, description: String) -> Failure {
         self.violated += 1;
         Failure::new(self.property, description)
+    }
+
+    /// Like [`Self::violation`], for a cause that gives the sentence.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn violation_by(&mut self, cause: Cause) -> Failure {
+        self.violated += 1;
+        Failure::caused_by(self.property, cause)
     }
 }
 

@@ -50,7 +50,7 @@ impl<M: Machine, F: Fn(&M) -> bool> RoleTimeline<M, F> {
         }
         let change = if has_role {
             self.holders.push(process);
-            self.lane.begin_beside(process.to_string(), at);
+            self.lane.begin_beside(process, at);
             RoleChange::Leads(process, None)
         } else {
             self.end_term(process, at, "gave up");

@@ -33,7 +33,7 @@ use interregnum_core::{FingerprintHasher, Machine, Span, StableHash};
 /// ```
 ///
 /// Implement [`Check`] directly to watch steps, add tables or curves to reports, get properties at run time, or call
-/// [`Report::fail_if_stable`].
+/// [`Report::fail_if_stable_for`].
 pub trait CheckRule<M: Machine>: Send + Sized + 'static {
     /// The properties that the rule judges.
     const PROPERTIES: &'static [Property];

@@ -11,9 +11,8 @@ use super::{
     CallOutcome, Check, CopyableCheck, Failure, OperationDecoder, Property, PropertyCounts, Report,
     View,
 };
-use crate::cluster::client_of;
 use crate::cluster::clock::TrueTime;
-use crate::cluster::event::{Event, EventKind, EventKinds};
+use crate::cluster::event::{Client, Event, EventKind, EventKinds};
 use interregnum_core::{CallId, FingerprintHasher, Machine, ProcessId, StableHash};
 use litemap::LiteMap;
 
@@ -109,7 +108,7 @@ impl<M: Machine, S: CopyableObject + OperationDecoder<M>> Check<M> for StrictLin
         let judged = match *event {
             Event::Called { process, id, call } => {
                 if let Some(asked) = S::asked(call) {
-                    let client = client_of(id).map_or(u32::MAX, |client| client.0);
+                    let client = Client::of(id).0;
                     let operation_id = self.checker.invoked(now.0, client, asked.op);
                     self.pending.insert(id, (process, operation_id));
                 }

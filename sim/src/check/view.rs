@@ -3,6 +3,7 @@
 use crate::cluster::Cluster;
 use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::property_time::{ClockReading, PropertyTime};
+use interregnum_core::mixed::AnyMachine;
 use interregnum_core::starts::CountsStarts;
 use interregnum_core::{
     Deadline, DiskPlace, DiskSlot, Layered, LocalTime, Machine, NodeId, NodeSet, ProcessId,
@@ -75,11 +76,11 @@ impl<'a, M: Machine> View<'a, M> {
     }
 
     /// Returns true if the current answer serves its client. That is the case if the workload counts it
-    /// ([`ClientContext::not_served`]) and [`System::is_answer`] does not exclude it. A search has no workload, so
+    /// ([`ClientContext::not_served`]) and [`Classifier::is_answer`] does not exclude it. A search has no workload, so
     /// there every answer counts.
     ///
     /// [`ClientContext::not_served`]: crate::system::ClientContext::not_served
-    /// [`System::is_answer`]: crate::system::System::is_answer
+    /// [`Classifier::is_answer`]: crate::system::Classifier::is_answer
     #[must_use]
     pub const fn is_service(self) -> bool {
         self.is_service
@@ -128,6 +129,11 @@ impl<'a, M: Machine> View<'a, M> {
     #[must_use]
     pub fn is_stopped(self, process: ProcessId) -> bool {
         self.cluster.hardware().is_stopped(process)
+    }
+
+    /// Returns false if the node has yet to read the entry of `node_settings` with this index.
+    pub(crate) fn has_read_settings(self, node: NodeId, index: usize) -> bool {
+        self.cluster.hardware().has_read_settings(node, index)
     }
 
     /// Returns the state of `process`. Returns `None` if it is down or in the middle of a step.
@@ -206,7 +212,7 @@ impl<'a, M: Machine> View<'a, M> {
 
     /// Returns true if no fault keeps the shared disk off the network.
     #[must_use]
-    pub fn is_disk_up(self, disk: NodeId) -> bool {
+    pub(crate) fn is_disk_up(self, disk: NodeId) -> bool {
         self.cluster.hardware().is_disk_up(disk)
     }
 
@@ -243,6 +249,28 @@ impl<'a, M: Machine> View<'a, M> {
     }
 }
 
+impl View<'_, AnyMachine> {
+    /// Calls `inspect` with a view of the machines inside, which all have the type `M`.
+    #[doc(hidden)]
+    pub fn with_typed<M: Machine, T>(self, inspect: impl FnOnce(View<'_, M>) -> T) -> T {
+        inspect(TypedCluster(self).view())
+    }
+}
+
+/// Gives the view of a cluster of [`AnyMachine`]s.
+#[doc(hidden)]
+pub trait ErasedCluster {
+    /// Returns the view.
+    fn erased_view(&self) -> View<'_, AnyMachine>;
+}
+
+impl ErasedCluster for View<'_, AnyMachine> {
+    #[inline]
+    fn erased_view(&self) -> View<'_, AnyMachine> {
+        *self
+    }
+}
+
 /// The part of a view that is the same in all layers.
 trait Hardware {
     fn nodes(&self) -> NodeSet;
@@ -250,6 +278,7 @@ trait Hardware {
     fn is_paused(&self, process: ProcessId) -> bool;
     fn is_stopped(&self, process: ProcessId) -> bool;
     fn start_count(&self, process: ProcessId) -> u32;
+    fn has_read_settings(&self, node: NodeId, index: usize) -> bool;
     fn disks_late_until(&self) -> TrueTime;
     fn calm_allowance(&self) -> Span;
     fn has_recovering_node(&self, now: TrueTime) -> bool;
@@ -278,6 +307,10 @@ impl<M: Machine> Hardware for Cluster<M> {
 
     fn start_count(&self, process: ProcessId) -> u32 {
         self.process(process).map_or(0, |process| process.life)
+    }
+
+    fn has_read_settings(&self, node: NodeId, index: usize) -> bool {
+        self.unused_configs().iter().all(|it| (it.process.node, it.settings_index) != (node, index))
     }
 
     fn disks_late_until(&self) -> TrueTime {
@@ -380,5 +413,48 @@ impl<U: Layered<L>, L: Machine> ClusterAccess<L> for LayerView<'_, U> {
 
     fn is_unreadable(&self, node: NodeId, place: DiskPlace) -> bool {
         self.0.is_unreadable(node, DiskPlace { volume: U::outward(place.volume), ..place })
+    }
+}
+
+/// Shows the machines inside the [`AnyMachine`]s of a cluster.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct TypedCluster<C>(pub C);
+
+impl<C: ErasedCluster> TypedCluster<C> {
+    /// Returns a view of the machines, which all have the type `M`.
+    pub fn view<M: Machine>(&self) -> View<'_, M> {
+        let View { now, is_service, is_lost_call, is_steady, .. } = self.0.erased_view();
+        View { cluster: self, now, is_service, is_lost_call, is_steady }
+    }
+}
+
+impl<M: Machine, C: ErasedCluster> ClusterAccess<M> for TypedCluster<C> {
+    fn hardware(&self) -> &dyn Hardware {
+        self.0.erased_view().cluster.hardware()
+    }
+
+    fn processes(&self) -> Box<dyn Iterator<Item = ProcessId> + '_> {
+        self.0.erased_view().cluster.processes()
+    }
+
+    fn machine(&self, process: ProcessId) -> Option<&M> {
+        self.0.erased_view().cluster.machine(process)?.get()
+    }
+
+    fn config(&self, process: ProcessId) -> Option<&M::Config> {
+        self.0.erased_view().cluster.config(process)?.of::<M>()
+    }
+
+    fn damaged_places(&self, node: NodeId) -> Box<dyn Iterator<Item = DiskPlace> + '_> {
+        self.0.erased_view().cluster.damaged_places(node)
+    }
+
+    fn can_read(&self, node: NodeId, place: DiskPlace) -> bool {
+        self.0.erased_view().cluster.can_read(node, place)
+    }
+
+    fn is_unreadable(&self, node: NodeId, place: DiskPlace) -> bool {
+        self.0.erased_view().cluster.is_unreadable(node, place)
     }
 }

@@ -1,6 +1,7 @@
 //! Schedules and carries out pending actions: calls, replies, notices and disk results arrive, and syncs end.
 //! Also fires timers.
 
+use super::disks::ProcessLife;
 use super::{
     BACKLOG_LIMIT, Cluster, DelaySelector, Delivery, LocalSync, PendingAction, Process,
     QueuedInput, Scheduler,
@@ -73,6 +74,9 @@ impl<M: Machine> Cluster<M> {
             PendingAction::NoticeBreak(ends) => self.notice_break(ends, scheduler),
             PendingAction::Reconnect(ends) => self.reconnect(ends, scheduler),
             PendingAction::Kernel(step) => self.wake_kernel(step, scheduler),
+            PendingAction::EndGrace(index, life) => self.end_grace(index, life, scheduler),
+            PendingAction::EndInput(node) => self.end_input(node, scheduler),
+            PendingAction::LookAtLinks(node) => self.look_at_links(node, scheduler),
             PendingAction::EndDelay(key) => {
                 self.release_delayed(DelaySelector::SlowAction(key), scheduler)
             }
@@ -88,8 +92,14 @@ impl<M: Machine> Cluster<M> {
             return;
         }
         let disk = self.processes[process_index].id.node;
-        let (outcome, cause) =
-            self.end_sync((process_index, life), disk, volume, (sync_point, &ticket), scheduler);
+        let (outcome, cause) = self.end_sync(
+            ProcessLife { process_index, life },
+            disk,
+            volume,
+            sync_point,
+            &ticket,
+            scheduler,
+        );
         self.interrupt_at_sync(process_index, life, &ticket, SeamSide::After, scheduler);
         let process = &self.processes[process_index];
         // This fast path saves 2.5 % of the instructions of steady `paxos`.
@@ -109,7 +119,7 @@ impl<M: Machine> Cluster<M> {
         process.is_up
             && !process.is_paused()
             && self.seam_watches.is_empty()
-            && self.loaded_nodes.is_empty()
+            && !self.input_queues.is_in_use
             && self.connections.is_none()
     }
 
@@ -131,7 +141,7 @@ impl<M: Machine> Cluster<M> {
         if !self.processes[process_index].is_up {
             return self.drop_delivery(process_index, &delivery, DropCause::Down, scheduler);
         }
-        if !self.loaded_nodes.is_empty() {
+        if self.input_queues.is_in_use {
             let Some(due) = self.wait_for_turn(process_index, delivery, scheduler) else { return };
             delivery = due;
         }

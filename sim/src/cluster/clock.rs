@@ -176,7 +176,7 @@ impl Clock {
 
     /// Returns the true time until this clock has counted `local`, or [`Span::MAX`] if it stands still.
     #[must_use]
-    pub fn true_span(&self, local: Span) -> Span {
+    pub(crate) fn true_span(&self, local: Span) -> Span {
         self.rate.real_time(local)
     }
 }

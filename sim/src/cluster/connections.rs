@@ -22,7 +22,8 @@ pub enum ConnectionNews {
 
 #[derive(Debug)]
 pub(crate) struct Connections<M: Machine> {
-    news: fn(ConnectionNews) -> M::Message,
+    broken: M::Message,
+    restored: M::Message,
     /// The time between two attempts to connect. A break is noticed after 1 to 32 times as long.
     delay: Span,
     rng: SeededRng,
@@ -33,9 +34,16 @@ pub(crate) struct Connections<M: Machine> {
 }
 
 impl<M: Machine> Connections<M> {
-    pub(crate) fn new(news: fn(ConnectionNews) -> M::Message, delay: Span, seed: u64) -> Self {
-        let rng = SeededRng::new(seed, RandomSource::CONNECTIONS);
-        Self { news, delay, rng, passing: BTreeMap::new(), starting: BTreeSet::new() }
+    pub(crate) fn new(news: &dyn Fn(ConnectionNews) -> M::Message, delay: Span, seed: u64) -> Self {
+        let rng = SeededRng::new(seed, RandomSource::Connections);
+        Self {
+            broken: news(ConnectionNews::Broken),
+            restored: news(ConnectionNews::Restored),
+            delay,
+            rng,
+            passing: BTreeMap::new(),
+            starting: BTreeSet::new(),
+        }
     }
 
     fn passing(&mut self, ends: [usize; 2]) -> &mut Range<u64> {
@@ -142,7 +150,11 @@ impl<M: Machine> Cluster<M> {
         news: ConnectionNews,
         scheduler: &mut impl Scheduler<M>,
     ) {
-        let Some(message) = self.connections.as_ref().map(|all| (all.news)(news)) else { return };
+        let Some(all) = &self.connections else { return };
+        let message = match news {
+            ConnectionNews::Broken => all.broken.clone(),
+            ConnectionNews::Restored => all.restored.clone(),
+        };
         let delivery = Delivery::new(Input::Message { from: self.processes[peer].id, message });
         let receiver = &mut self.processes[own];
         if receiver.is_paused() {

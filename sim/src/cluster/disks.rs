@@ -39,6 +39,13 @@ pub(crate) enum DelaySelector {
     SlowAction(u32),
 }
 
+/// One life of a process.
+#[derive(Clone, Copy)]
+pub(super) struct ProcessLife {
+    pub(super) process_index: usize,
+    pub(super) life: u32,
+}
+
 impl<M: Machine> Cluster<M> {
     /// Reads one of the node's own volumes for a process.
     pub(super) fn read_local(
@@ -178,10 +185,11 @@ impl<M: Machine> Cluster<M> {
     #[inline(always)]
     pub(super) fn end_sync(
         &mut self,
-        (process_index, life): (usize, u32),
+        ProcessLife { process_index, life }: ProcessLife,
         disk: NodeId,
         volume: u8,
-        (sync_point, ticket): (SyncPoint, &M::Ticket),
+        sync_point: SyncPoint,
+        ticket: &M::Ticket,
         scheduler: &mut impl Scheduler<M>,
     ) -> (DiskOutcome<M::Record>, TraceMark) {
         let requester = self.processes[process_index].id;
@@ -203,7 +211,7 @@ impl<M: Machine> Cluster<M> {
             && let DiskFaultEffect::Fails { error: new_error, survivors } =
                 self.effect_on_sync(disk, requester.node, ticket, scheduler)
         {
-            self.fail_sync(notified, (disk, volume), sync_point, survivors, scheduler);
+            self.fail_sync(notified, disk, volume, sync_point, survivors, scheduler);
             error = Some(new_error);
         } else {
             for _ in 0..covered_count {
@@ -237,7 +245,8 @@ impl<M: Machine> Cluster<M> {
     fn fail_sync(
         &mut self,
         notified: Option<ProcessId>,
-        (disk, volume): (NodeId, u8),
+        disk: NodeId,
+        volume: u8,
         sync_point: SyncPoint,
         mut survivors: u64,
         scheduler: &mut impl Scheduler<M>,

@@ -16,6 +16,21 @@ impl Client {
     /// The caller that asks for changes of members. No workload has so many clients.
     pub const OPERATOR: Self = Self(1000);
 
+    /// The numbers of the clients of a script, one for each of its calls. They are few, because the clients in a recording have
+    /// random numbers.
+    pub(crate) const OF_SCRIPT: Range<u32> = 1001..10_001;
+
+    /// Returns true if the client makes a call of a script.
+    #[must_use]
+    pub const fn is_of_script(self) -> bool {
+        Self::OF_SCRIPT.start <= self.0 && self.0 < Self::OF_SCRIPT.end
+    }
+
+    /// Returns the number of the script's call that this client makes, from 0.
+    pub(crate) fn number_in_script(self) -> Option<usize> {
+        self.0.checked_sub(Self::OF_SCRIPT.start)?.try_into().ok()
+    }
+
     /// Returns the client that has made a call.
     #[must_use]
     pub const fn of(call: CallId) -> Self {
@@ -34,8 +49,12 @@ pub enum DropCause {
     Cut,
     /// The receiver was down.
     Down,
-    /// The receiver was paused, and its backlog was full.
+    /// The receiver was paused or busy, and its backlog was full.
     Backlog,
+    /// The queue of its link was full.
+    Queue,
+    /// The sender stopped while the message waited for its link.
+    Unsent,
 }
 
 /// The reason why a process stopped.
@@ -77,15 +96,6 @@ pub enum Harm {
     Overwritten,
 }
 
-impl Harm {
-    /// Returns true if a reader can detect the damage without remembering the earlier content.
-    #[must_use]
-    #[deprecated = "compare with `Harm::Lost`, the only damage that a reader cannot detect"]
-    pub const fn is_detectable(self) -> bool {
-        !matches!(self, Self::Lost)
-    }
-}
-
 /// The number of a message. It is the same for its sending and for each of its arrivals.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub struct MessageId(pub u64);
@@ -93,6 +103,7 @@ pub struct MessageId(pub u64);
 /// An event of the run. `kind` returns its kind, and [`EventKinds`] is a set of kinds.
 #[derive(Debug)]
 #[expect(missing_docs, reason = "the fields say what the variant's line says")]
+#[non_exhaustive]
 pub enum Event<'a, M: Machine> {
     /// A process sent a message.
     Sent { id: MessageId, from: ProcessId, to: ProcessId, message: &'a M::Message },
@@ -163,8 +174,8 @@ pub enum Event<'a, M: Machine> {
     FaultBegan { index: u32, kind: &'static str, nodes: NodeSet },
     /// A fault ended. `index` is its id.
     FaultEnded { index: u32, kind: &'static str },
-    /// The calm phase began. The nodes of `core` are healed, and the faults of all others are permanent.
-    Calm { core: NodeSet },
+    /// The calm phase began. The nodes of `healed` are healed, and the faults of all others are permanent.
+    Calm { healed: NodeSet },
 }
 
 impl<M: Machine> Clone for Event<'_, M> {
@@ -181,9 +192,16 @@ macro_rules! kinds {
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         #[repr(u8)]
         #[expect(missing_docs, reason = "documented at `Event`")]
+        #[non_exhaustive]
         pub enum EventKind { $($variant),* }
 
         impl EventKind {
+    /// Returns the kind with this name. Only a line from a file can have another name.
+    #[must_use]
+    pub fn named(name: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|kind| kind.name() == name)
+    }
+
             /// All kinds.
             pub const ALL: &[Self] = &[$(Self::$variant),*];
 
@@ -299,7 +317,7 @@ impl<M: Machine> Event<'_, M> {
             Self::ClockChanged { node, change } => (node, change).fold(into),
             Self::FaultBegan { index, kind, nodes } => (index, *kind, nodes).fold(into),
             Self::FaultEnded { index, kind } => (index, *kind).fold(into),
-            Self::Calm { core } => core.fold(into),
+            Self::Calm { healed } => healed.fold(into),
         }
     }
 
@@ -347,5 +365,3 @@ const fn packed_ends(from: ProcessId, to: ProcessId) -> u64 {
         | (to.node.0 as u64) << 8
         | to.part.0 as u64
 }
-
-pub use crate::compat::cluster::seen::*;

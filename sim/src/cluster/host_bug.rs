@@ -38,8 +38,8 @@ impl HostBug {
 
     /// Returns the host bug with the name of the planted bug `mutant`. Returns `None` if that is not a bug of the host.
     #[must_use]
-    pub fn of(mutant: &str) -> Option<Self> {
-        let (_, name) = mutant.split_once('/')?;
+    pub fn of(id: &str) -> Option<Self> {
+        let (_, name) = id.split_once('/')?;
         Self::ALL.iter().find(|(known, _)| *known == name).map(|(_, bug)| *bug)
     }
 }

@@ -158,6 +158,7 @@ impl<M: Machine> Cluster<M> {
     ) {
         if why == CrashCause::Power {
             self.unpowered.insert(self.processes[process_index].id.node);
+            self.drop_unsent(process_index, scheduler);
         }
         if !self.processes[process_index].is_up {
             return;
@@ -175,9 +176,59 @@ impl<M: Machine> Cluster<M> {
         reason: &'static str,
         scheduler: &mut impl Scheduler<M>,
     ) {
+        let process = &self.processes[process_index];
+        let (id, life) = (process.id, process.life);
+        let was_asked = process.is_asked_to_stop && self.operating_system.is_none();
         self.stop_process(process_index, scheduler);
-        scheduler.see(self, &Event::Halted { process: self.processes[process_index].id, reason });
+        scheduler.see(self, &Event::Halted { process: id, reason });
         self.notify_others(process_index, scheduler);
+        if was_asked {
+            // The fault may already be over.
+            self.schedule(PendingAction::EndGrace(process_index, life), Span::ZERO, scheduler);
+        }
+    }
+
+    /// Asks a state machine to stop. Once it has ended, it stays down until the fault is released.
+    pub(crate) fn ask_machine_to_stop(
+        &mut self,
+        process_index: usize,
+        fault: u32,
+        grace: Span,
+        scheduler: &mut impl Scheduler<M>,
+    ) {
+        let process = &mut self.processes[process_index];
+        if !process.is_up {
+            return;
+        }
+        process.faults_keeping_down.insert(fault);
+        process.is_asked_to_stop = true;
+        let life = process.life;
+        self.record_fault_effect(fault);
+        self.schedule(PendingAction::EndGrace(process_index, life), grace, scheduler);
+        self.tell_to_stop(process_index, scheduler);
+    }
+
+    #[cold]
+    fn tell_to_stop(&mut self, process_index: usize, scheduler: &mut impl Scheduler<M>) {
+        let process = &mut self.processes[process_index];
+        if process.is_paused() {
+            return process.backlog.push_back(QueuedInput::StopRequest);
+        }
+        self.run_machine(process_index, scheduler, M::on_stop_request);
+    }
+
+    /// Kills a machine that has not stopped by itself, and starts its next life if the fault is over.
+    #[cold]
+    pub(super) fn end_grace(
+        &mut self,
+        process_index: usize,
+        life: u32,
+        scheduler: &mut impl Scheduler<M>,
+    ) {
+        if self.processes[process_index].life == life {
+            self.crash(process_index, CrashCause::Crash, scheduler);
+            self.start_if_needed(process_index, scheduler);
+        }
     }
 
     fn stop_process(&mut self, process_index: usize, scheduler: &mut impl Scheduler<M>) {
@@ -203,6 +254,8 @@ impl<M: Machine> Cluster<M> {
         for timer in 0..timer_count {
             scheduler.cancel_timer(process_index, timer);
         }
+        self.drop_waiting_inputs(process_index);
+        self.drop_unsent(process_index, scheduler);
         self.break_connections_of(process_index, scheduler);
     }
 
@@ -229,8 +282,20 @@ impl<M: Machine> Cluster<M> {
     }
 
     /// Starts a process because another process of its node asked for it.
-    pub(super) fn spawn(&mut self, id: ProcessId, scheduler: &mut impl Scheduler<M>) {
+    pub(super) fn spawn(
+        &mut self,
+        parent_index: usize,
+        id: ProcessId,
+        scheduler: &mut impl Scheduler<M>,
+    ) {
         if let Some(process_index) = self.process_index(id) {
+            // A process that hands its work over may need others for that, although they were asked to stop with it.
+            if self.processes[parent_index].is_asked_to_stop && !self.processes[process_index].is_up
+            {
+                for fault in self.processes[parent_index].faults_keeping_down.clone() {
+                    self.processes[process_index].faults_keeping_down.remove(&fault);
+                }
+            }
             self.processes[process_index].should_run = true;
             self.schedule(PendingAction::Spawn(process_index), Span::ZERO, scheduler);
         }
@@ -333,9 +398,12 @@ impl<M: Machine> Cluster<M> {
         while !self.processes[process_index].is_paused() {
             match self.processes[process_index].backlog.pop_front() {
                 Some(QueuedInput::Delivery(delivery)) => {
-                    self.deliver(process_index, delivery, scheduler)
+                    if let Some(due) = self.wait_for_turn(process_index, delivery, scheduler) {
+                        self.deliver(process_index, due, scheduler);
+                    }
                 }
                 Some(QueuedInput::Timer(timer)) => self.fire(process_index, timer, scheduler),
+                Some(QueuedInput::StopRequest) => self.tell_to_stop(process_index, scheduler),
                 None => break,
             }
         }

@@ -10,6 +10,26 @@ pub(crate) struct MessageInFlight<M: Machine> {
     pub(crate) message: M::Message,
 }
 
+/// A message on its way.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Sent<'m, T> {
+    /// The sender.
+    pub from: ProcessId,
+    /// The receiver.
+    pub to: ProcessId,
+    /// The content.
+    pub message: &'m T,
+}
+
+impl<'m, T> Sent<'m, T> {
+    /// Returns the same sender and receiver with another form of the content.
+    #[doc(hidden)]
+    pub fn map<U>(self, convert: impl FnOnce(&'m T) -> &'m U) -> Sent<'m, U> {
+        Sent { from: self.from, to: self.to, message: convert(self.message) }
+    }
+}
+
 /// The number of a message, its sender and the index of its receiver.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Envelope {
@@ -44,6 +64,25 @@ impl<M: Machine> Cluster<M> {
         {
             return None;
         }
+        let mut wait = Span::ZERO;
+        if self.uplinks.is_some() {
+            wait = self.wait_for_link(process_index, to, message, scheduler)?;
+        }
+        let (envelope, delay) = self.route(process_index, id, to, message, scheduler)?;
+        Some((envelope, wait + delay))
+    }
+
+    /// Decides the fate of a message that leaves its node, and returns its envelope and its delay unless it is lost.
+    #[inline(always)]
+    pub(super) fn route(
+        &mut self,
+        process_index: usize,
+        id: MessageId,
+        to: ProcessId,
+        message: &M::Message,
+        scheduler: &mut impl Scheduler<M>,
+    ) -> Option<(Envelope, Span)> {
+        let from = self.processes[process_index].id;
         let why = match self.process_index(to).map(to_u32) {
             None => DropCause::Down,
             Some(_) if self.record_loss_if_cut(from.node, to.node) => DropCause::Cut,
@@ -55,16 +94,32 @@ impl<M: Machine> Cluster<M> {
                     SendOutcome::Arrives { after, duplicate_after } => {
                         let envelope = Envelope { id, from, receiver_index };
                         if let Some(after) = duplicate_after {
-                            self.put_in_flight((envelope, after), message.clone(), scheduler);
+                            self.put_in_flight(envelope, after, message.clone(), scheduler);
                         }
                         return Some((envelope, after));
                     }
                 }
             }
         };
-        scheduler.see(self, &Event::Dropped { id, from, to, message, why });
-        self.break_connection([process_index, self.process_index(to)?], id, scheduler);
+        self.lose_on_link(process_index, id, to, message, why, scheduler);
         None
+    }
+
+    #[cold]
+    pub(super) fn lose_on_link(
+        &mut self,
+        process_index: usize,
+        id: MessageId,
+        to: ProcessId,
+        message: &M::Message,
+        why: DropCause,
+        scheduler: &mut impl Scheduler<M>,
+    ) {
+        let from = self.processes[process_index].id;
+        scheduler.see(self, &Event::Dropped { id, from, to, message, why });
+        if let Some(receiver_index) = self.process_index(to) {
+            self.break_connection([process_index, receiver_index], id, scheduler);
+        }
     }
 
     #[inline(never)]
@@ -75,8 +130,8 @@ impl<M: Machine> Cluster<M> {
         message: M::Message,
         scheduler: &mut impl Scheduler<M>,
     ) {
-        if let Some(sent) = self.send(process_index, to, &message, scheduler) {
-            self.put_in_flight(sent, message, scheduler);
+        if let Some((envelope, after)) = self.send(process_index, to, &message, scheduler) {
+            self.put_in_flight(envelope, after, message, scheduler);
         }
     }
 
@@ -88,12 +143,27 @@ impl<M: Machine> Cluster<M> {
     #[cold]
     pub(super) fn put_in_flight(
         &mut self,
-        (envelope, after): (Envelope, Span),
+        envelope: Envelope,
+        after: Span,
         message: M::Message,
         scheduler: &mut impl Scheduler<M>,
     ) {
         scheduler
             .schedule_message(self.messages.insert(MessageInFlight { envelope, message }), after);
+    }
+
+    pub(crate) fn message_in_flight(&self, key: u32) -> Option<Sent<'_, M::Message>> {
+        let MessageInFlight { envelope, message } = self.messages.get(key)?;
+        let to = self.processes[envelope.receiver_index as usize].id;
+        Some(Sent { from: envelope.from, to, message })
+    }
+
+    /// Loses the message with this key, as a fault would.
+    pub(crate) fn lose_message(&mut self, key: u32, scheduler: &mut impl Scheduler<M>) {
+        let MessageInFlight { envelope, message } = self.take_message(key);
+        let Envelope { id, from, receiver_index } = envelope;
+        let delivery = Delivery { id, ..Delivery::new(Input::Message { from, message }) };
+        self.drop_delivery(receiver_index as usize, &delivery, DropCause::Fault, scheduler);
     }
 
     pub(crate) fn take_message(&mut self, key: u32) -> MessageInFlight<M> {

@@ -41,6 +41,11 @@ impl<M: Machine> Cluster<M> {
         &self.fault_effects
     }
 
+    /// Makes room for the effects of a fault that was not planned.
+    pub(crate) fn add_fault(&mut self) {
+        self.fault_effects.push(FaultEffects::default());
+    }
+
     /// Adds one to the number of effects of a fault. A run is inconclusive if a listed fault had none.
     pub(crate) fn record_fault_effect(&mut self, fault: u32) {
         if let Some(effects) = self.fault_effects.get_mut(fault as usize) {

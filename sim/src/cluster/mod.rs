@@ -16,6 +16,7 @@
 //! steady `paxos` in the benchmark.
 
 mod arrivals;
+mod bandwidth;
 pub mod clock;
 mod clock_faults;
 mod connections;
@@ -25,10 +26,11 @@ mod disk_content;
 mod disks;
 pub mod event;
 mod host_bug;
+mod input_queues;
 mod library_assertions;
 mod lifecycle;
-pub(crate) mod link_ends;
-mod load;
+#[doc(hidden)]
+pub mod link_ends;
 mod messages;
 mod misses;
 mod network;
@@ -38,12 +40,17 @@ mod old_content;
 mod old_replies;
 mod operating_system;
 mod process;
+pub(crate) mod process_names;
 mod processor_time;
 mod program_files;
-pub(crate) mod property_time;
-pub(crate) mod rare_paths;
+#[doc(hidden)]
+pub mod property_time;
+mod queues;
+#[doc(hidden)]
+pub mod rare_paths;
 mod readiness;
-pub(crate) mod real_programs;
+#[doc(hidden)]
+pub mod real_programs;
 mod recordings;
 pub mod rng;
 mod scheduler;
@@ -54,6 +61,8 @@ mod slot_map;
 mod step;
 mod step_host;
 pub(crate) mod storage;
+pub(crate) mod translation;
+mod uplinks;
 
 use crate::cluster::clock::Clock;
 use crate::cluster::event::{Client, Event, MessageId};
@@ -64,7 +73,6 @@ use process::{KnownTimer, QueuedInput};
 pub use scheduler::CrashedStep;
 use slab::Slab;
 use std::collections::VecDeque;
-use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use storage::{Storage, SyncPoint};
 
@@ -77,12 +85,12 @@ pub(crate) use deployment::PlannedConfig;
 pub use deployment::{Deployed, Deployment};
 pub(crate) use disk_content::{PowerLossOdds, PowerLossOutcome, SlotDefect};
 pub(crate) use disks::DelaySelector;
-/// The released path of [`event`].
-pub use event as seen;
 pub use host_bug::HostBug;
 pub(crate) use host_bug::PlantedHostBug;
+pub(crate) use input_queues::InputCost;
 pub(crate) use link_ends::LinkEnds;
 pub(crate) use messages::MessageInFlight;
+pub use messages::Sent;
 pub(crate) use misses::{FaultEffects, Miss};
 #[doc(hidden)]
 pub use network::NO_NAME_SERVER;
@@ -95,6 +103,9 @@ pub(crate) use process::{Interruption, PlannedInterruption, Process};
 pub use processor_time::ProcessorTime;
 #[doc(hidden)]
 pub use program_files::ProgramOutputs;
+pub(crate) use queues::QueueState;
+#[doc(hidden)]
+pub use queues::{QueueFiller, QueueKind};
 pub use readiness::Readiness;
 #[doc(hidden)]
 pub use real_programs::{NodeCommand, RealPrograms};
@@ -104,7 +115,10 @@ pub(crate) use scheduler::{
     Scheduler, SendOutcome, TraceMark,
 };
 pub(crate) use seams::{DATA_SENT, ReachedSeam, SeamWatch, common_seam};
-pub(crate) use step::{call_id, client_of};
+pub(crate) use step::call_id;
+pub(crate) use uplinks::{LinkLimit, Traffic};
+#[doc(hidden)]
+pub use uplinks::{QueueLoss, WireSize};
 
 /// An action that has been scheduled and has not happened yet. Messages are stored separately. The scheduler identifies an
 /// action by its key.
@@ -138,6 +152,12 @@ pub(crate) enum PendingAction<M: Machine> {
     Reconnect([usize; 2]),
     /// A step of the kernel of a process that is down.
     Kernel(operating_system::KernelStep),
+    /// The end of the time in which this life of a machine may stop by itself.
+    EndGrace(usize, u32),
+    /// The end of a busy node's work on an input.
+    EndInput(NodeId),
+    /// A time at which a message may have left this node to its last byte.
+    LookAtLinks(NodeId),
 }
 
 /// A sync on a node's own disk, and the process that receives its result in this life.
@@ -183,11 +203,12 @@ pub struct Cluster<M: Machine> {
     nodes: Vec<Node<M>>,
     processes: Vec<Process<M>>,
     client_count: u32,
+    /// True if replies also go to the clients of a script.
+    pub(crate) has_script: bool,
     pub(crate) network: Network,
     pub(crate) connections: Option<Connections<M>>,
     pub(crate) readiness: Option<Readiness<M>>,
-    /// The wrapper keeps a cluster as unwind-safe as `M`, on which programs may rely.
-    pub(crate) operating_system: Option<AssertUnwindSafe<Arc<dyn OperatingSystem<M::Message>>>>,
+    pub(crate) operating_system: Option<Arc<dyn OperatingSystem<M::Message>>>,
     /// The nodes that have not started since a power failure.
     unpowered: NodeSet,
     old_replies: Vec<old_replies::OldReplies<M>>,
@@ -199,8 +220,13 @@ pub struct Cluster<M: Machine> {
     delayed_actions: Vec<disks::DelayedAction>,
     /// Nodes that lost power in the middle of a step, each with the fault.
     power_failures: Vec<(u32, NodeId)>,
-    /// Nodes that need time for each message. Usually empty.
-    loaded_nodes: Vec<load::LoadedNode>,
+    input_queues: input_queues::InputQueues<M>,
+    /// `None` unless some link has had a limited bandwidth.
+    uplinks: Option<Box<uplinks::Uplinks>>,
+    /// Returns the class of a message. Faults can be limited to one class.
+    pub(crate) class_of: fn(&M::Message) -> &'static str,
+    /// See [`Machine::message_bytes`].
+    pub(crate) message_bytes: fn(&M::Message) -> Option<u64>,
     /// True while observers see a call that the network loses.
     pub(crate) is_call_lost: bool,
     /// The end of the last delay that a slow disk has given to an operation.
@@ -224,6 +250,8 @@ pub struct Cluster<M: Machine> {
     host_bug: Option<PlantedHostBug<M>>,
     /// The name of the planted bug for `Context::has_bug`, and the number of times that a machine has asked for it.
     planted_bug: Option<(&'static str, u64)>,
+    /// The bugs of the release that has made the recording which this cluster follows.
+    pub(crate) recorded_bugs: &'static [&'static str],
     pub(crate) rare_paths: rare_paths::RarePathLedger,
     /// The assertions of the present step that count only if its process outlives the step.
     held_assertions: Vec<ReachedAssertion>,
@@ -233,7 +261,7 @@ pub struct Cluster<M: Machine> {
     is_performing: bool,
 }
 
-/// The number of messages and calls that a paused process keeps. Later ones are lost, as if the buffers of its
+/// The number of messages and calls that a paused process or a busy node keeps. Later ones are lost, as if the buffers of its
 /// connections were full.
 const BACKLOG_LIMIT: usize = 4096;
 
@@ -276,8 +304,12 @@ impl<M: Machine> Cluster<M> {
     ) -> Self {
         let node_count =
             computer_count.saturating_add(deployment.shared_disks).min(NodeSet::CAPACITY);
-        let mut nodes: Vec<_> =
-            NodeId::first(node_count).map(|node| Node::new(initial_clock(node))).collect();
+        let mut nodes: Vec<_> = NodeId::first(node_count)
+            .map(|node| {
+                let (ppm, clock) = initial_clock(node);
+                Node::new(ppm, clock)
+            })
+            .collect();
         let mut processes = Vec::new();
         let mut deployed = deployment.processes;
         // This method sorts only the keys, so all machines share the code of the sort.
@@ -300,6 +332,7 @@ impl<M: Machine> Cluster<M> {
             nodes,
             processes,
             client_count,
+            has_script: false,
             connections: None,
             readiness: None,
             operating_system: None,
@@ -311,7 +344,10 @@ impl<M: Machine> Cluster<M> {
             disk_paths: shared_disks::DiskPaths::default(),
             delayed_actions: Vec::new(),
             power_failures: Vec::new(),
-            loaded_nodes: Vec::new(),
+            input_queues: input_queues::InputQueues::new(),
+            uplinks: None,
+            class_of: |_| "",
+            message_bytes: |_| None,
             is_call_lost: false,
             disks_late_until: clock::TrueTime::ZERO,
             calm_allowance: Span::ZERO,
@@ -326,6 +362,7 @@ impl<M: Machine> Cluster<M> {
             affected_records: LiteMap::new_vec(),
             host_bug: None,
             planted_bug: None,
+            recorded_bugs: &[],
             rare_paths: rare_paths::RarePathLedger::default(),
             held_assertions: Vec::new(),
             step_progress: seams::StepProgress::default(),
@@ -381,9 +418,9 @@ impl<M: Machine> Cluster<M> {
         self.clock(self.processes[process_index].id.node)
     }
 
-    /// Returns the number of endpoints: processes, shared disks and clients.
+    /// Returns the number of endpoints: processes, shared disks, clients, and one that all calls of a script share.
     pub(crate) fn endpoint_count(&self) -> usize {
-        self.processes.len() + self.nodes.len() + self.client_count as usize
+        self.processes.len() + self.nodes.len() + self.client_count as usize + 1
     }
 
     pub(crate) fn in_flight_count(&self) -> usize {
@@ -408,7 +445,10 @@ impl<M: Machine> Cluster<M> {
 
     pub(crate) fn client_endpoint(&self, client: Client) -> Endpoint {
         let first_client = self.processes.len() + self.nodes.len();
-        Endpoint { number: to_u32(first_client).saturating_add(client.0), node: None }
+        Endpoint {
+            number: to_u32(first_client).saturating_add(client.0.min(self.client_count)),
+            node: None,
+        }
     }
 
     /// Returns true if this link is cut, so that a message is lost on it. Records this as an effect of the fault.
@@ -453,7 +493,8 @@ impl<M: Machine> Cluster<M> {
     pub(crate) fn call_locally(
         &mut self,
         node: NodeId,
-        (nth, call): (u32, M::Call),
+        nth: u32,
+        call: M::Call,
         scheduler: &mut impl Scheduler<M>,
     ) {
         if let Some(process_index) = self.process_index(ProcessId::main(node)) {
@@ -467,6 +508,3 @@ impl<M: Machine> Cluster<M> {
 const fn to_u32(index: usize) -> u32 {
     index as u32
 }
-
-#[expect(deprecated, reason = "programs may still use the former names")]
-pub use crate::compat::cluster::{Misdeed, dice};

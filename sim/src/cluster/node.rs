@@ -30,7 +30,7 @@ pub(super) struct Node<M: Machine> {
 }
 
 impl<M: Machine> Node<M> {
-    pub(super) fn new((ppm, clock): (i32, Clock)) -> Self {
+    pub(super) fn new(ppm: i32, clock: Clock) -> Self {
         Self {
             clocks: NodeClocks::new(ppm, clock),
             volumes: Vec::new(),

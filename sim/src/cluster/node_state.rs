@@ -204,7 +204,7 @@ impl<M: Explorable> Cluster<M> {
             earlier_requests.map(|request| request.after_step(&volumes)).collect();
         for key in step.disk_actions {
             let action = self.pending_actions.take(*key);
-            disk_requests.extend(DiskRequest::from_action(action, (life, is_up), &volumes));
+            disk_requests.extend(DiskRequest::from_action(action, life, is_up, &volumes));
         }
         for volume in &mut volumes {
             volume.removed_count = 0;
@@ -238,7 +238,8 @@ impl<M: Explorable> Cluster<M> {
     pub(crate) fn deliver_call(
         &mut self,
         process_index: usize,
-        (id, call): (CallId, M::Call),
+        id: CallId,
+        call: M::Call,
         scheduler: &mut impl Scheduler<M>,
     ) {
         self.deliver_or_queue(process_index, Delivery::new(Input::Call { id, call }), scheduler);
@@ -308,7 +309,8 @@ impl<M: Machine> DiskRequest<M> {
     /// Converts an action into a disk request. Returns `None` if it is something else.
     fn from_action(
         action: PendingAction<M>,
-        (life, is_up): (u32, bool),
+        life: u32,
+        is_up: bool,
         volumes: &[Storage<M::Record>],
     ) -> Option<Self> {
         match action {

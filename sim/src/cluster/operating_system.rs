@@ -25,6 +25,12 @@ pub trait OperatingSystem<Message>: Debug + Send + Sync {
         false
     }
 
+    /// Returns the size of a packet on its link, or `None` for any other message.
+    #[doc(hidden)]
+    fn wire_size(&self, _message: &Message) -> Option<super::WireSize> {
+        None
+    }
+
     /// Returns the kernels of the present run, if they keep a state of their own.
     fn kernels(&self) -> Option<&dyn Kernels<Message>> {
         None

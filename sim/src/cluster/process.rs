@@ -110,6 +110,7 @@ pub(super) enum QueuedInput<M: Machine> {
     Delivery(Delivery<M>),
     /// A timer that was due during the pause. The rest of the interrupted step may still cancel it.
     Timer(usize),
+    StopRequest,
 }
 
 /// The handling of the effects of a process's current step.

@@ -4,11 +4,11 @@
 use super::disk_content::DurableContent;
 use super::storage::SyncPoint;
 use super::{Cluster, DiskAccess, DiskFaultEffect, DiskOperation, PendingAction, Scheduler};
+use crate::files::{RareChange, Record, Ticket};
 use crate::scenario::{PathPattern, SeamTrigger};
 use interregnum_core::{
     DiskError, DiskImage, DiskPlace, DiskSlot, Effect, FileOperation, Machine, NodeId, Volume,
 };
-use interregnum_files::{RareChange, Record, Ticket};
 
 /// The functions that recognise the outputs of real programs. They return `None` or false for those of other nodes.
 pub struct ProgramOutputs<M: Machine> {

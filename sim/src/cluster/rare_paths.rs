@@ -7,7 +7,7 @@ use std::sync::{Mutex, PoisonError};
 
 /// A run counts the times that it has taken a rare path under this prefix and its name. A count of 0 stands for a site that was
 /// reached while rare paths were on.
-pub const RARE_PATH_PREFIX: &str = "rare-path:";
+pub(crate) const RARE_PATH_PREFIX: &str = "rare-path:";
 
 /// Returns the names of the rare paths in the counts of runs, each with the times that it was taken.
 pub fn rare_paths_in(counts: &BTreeMap<String, u64>) -> impl Iterator<Item = (&str, u64)> {
@@ -21,6 +21,10 @@ pub(crate) struct RarePathLedger {
     seed: u64,
     /// The calls so far, by the index of the process. So the answers to one process do not depend on the others.
     call_counts: Vec<u32>,
+    /// True while service is judged. No rare path is taken then.
+    pub(crate) is_paused: bool,
+    /// True if a rare path was taken since the run last cleared this.
+    pub(crate) has_taken: bool,
     /// Each site that was reached, and the times that it was taken.
     pub(crate) taken_counts: Vec<(&'static str, u64)>,
 }
@@ -35,6 +39,10 @@ impl RarePathLedger {
         Self { sites, seed, ..Self::default() }
     }
 
+    pub(crate) fn is_off(&self) -> bool {
+        self.sites == RareSites::None
+    }
+
     pub(crate) const fn turn_off(&mut self) {
         self.sites = RareSites::None;
     }
@@ -44,20 +52,21 @@ impl RarePathLedger {
     pub(super) fn dice(&self, process_index: usize) -> RarePathDice {
         let call_count = self.call_counts.get(process_index).copied().unwrap_or(0);
         let mut dice = RarePathDice::default();
-        dice.sites = self.sites;
+        dice.sites = if self.is_paused { RareSites::None } else { self.sites };
         dice.seed = self.seed;
         dice.call = (process_index as u64) << 32 | u64::from(call_count);
         dice
     }
 
     pub(super) fn count(&mut self, process_index: usize, name: &'static str, is_taken: bool) {
-        if self.sites == RareSites::None {
+        if self.is_off() {
             return;
         }
         if self.call_counts.len() <= process_index {
             self.call_counts.resize(process_index + 1, 0);
         }
         self.call_counts[process_index] = self.call_counts[process_index].wrapping_add(1);
+        self.has_taken |= is_taken;
         match self.taken_counts.iter_mut().find(|(known, _)| *known == name) {
             Some((_, count)) => *count += u64::from(is_taken),
             None => self.taken_counts.push((name, is_taken.into())),

@@ -4,15 +4,15 @@ use super::clock::TrueTime;
 use super::property_time::{ClockReading, PropertyTime};
 use super::{Cluster, Interruption, Miss};
 use interregnum_core::{Machine, NodeId, NodeSet, ProcessId};
+use std::fmt::{self, Debug};
 
 /// Tells which nodes have recovered.
-#[derive(Debug)]
 #[non_exhaustive]
 pub struct Readiness<M> {
     /// The nodes that need a recovery. Others always count as ready.
     pub among: NodeSet,
     /// Returns true if the main process of such a node has recovered.
-    pub is_ready: fn(&M) -> bool,
+    pub is_ready: Box<dyn Fn(&M) -> bool + Send + Sync>,
     /// No fault stops one of these nodes unless this many others are ready.
     pub at_least: u32,
     /// The kinds of nodes within which `at_least` counts. If there are none, it counts within `among`.
@@ -21,15 +21,27 @@ pub struct Readiness<M> {
 
 impl<M> Readiness<M> {
     /// Takes the first three fields in their order.
-    pub const fn new(among: NodeSet, is_ready: fn(&M) -> bool, at_least: u32) -> Self {
-        Self { among, is_ready, at_least, kinds: Vec::new() }
+    pub fn new(
+        among: NodeSet,
+        is_ready: impl Fn(&M) -> bool + Send + Sync + 'static,
+        at_least: u32,
+    ) -> Self {
+        Self { among, is_ready: Box::new(is_ready), at_least, kinds: Vec::new() }
+    }
+}
+
+impl<M> Debug for Readiness<M> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Readiness").field("among", &self.among).finish_non_exhaustive()
     }
 }
 
 impl<M: Machine> Cluster<M> {
     /// Returns the nodes that are recovering, or are down and will have to.
     pub(crate) fn unready_nodes(&self, now: TrueTime) -> NodeSet {
-        let Some(Readiness { among, is_ready, .. }) = self.readiness else { return NodeSet::EMPTY };
+        let Some(Readiness { among, is_ready, .. }) = &self.readiness else {
+            return NodeSet::EMPTY;
+        };
         let mut unready = NodeSet::EMPTY;
         for node in among.iter() {
             let _time = PropertyTime::begin_with(|| ClockReading::new(node, self.clock(node), now));

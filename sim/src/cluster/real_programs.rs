@@ -2,8 +2,8 @@
 
 use super::event::Event;
 use super::{Cluster, Delivery, ProcessorTime, ProgramOutputs, Scheduler, TraceMark};
+use crate::files::{Loss, Record};
 use interregnum_core::{DiskImage, DiskPlace, Input, Machine, NodeId, NodeSet, Span, Window};
-use interregnum_files::{Loss, Record};
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::path::Path;

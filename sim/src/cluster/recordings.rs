@@ -55,6 +55,11 @@ impl<M: Machine> Cluster<M> {
         Some(&self.messages.get(key)?.message)
     }
 
+    /// Returns the index of the process to which the message in flight with this key is sent.
+    pub(crate) fn receiver_of(&self, key: u32) -> Option<u32> {
+        Some(self.messages.get(key)?.envelope.receiver_index)
+    }
+
     /// Puts a copy of this message in flight, and returns its key.
     pub(crate) fn duplicate_message(&mut self, key: u32) -> Option<u32> {
         let copy = self.messages.get(key)?.clone();

@@ -44,39 +44,47 @@ pub enum RandomSource {
     Stretch,
     /// The episodes of random faults.
     Starts,
-    /// No run uses this stream.
-    Sleepers,
     /// The disks that hang at the end of the faults.
     Lasting,
-    /// No run uses this stream.
-    RestartsAfterFaults,
-    /// No run uses this stream.
-    RepeatedPowerFailures,
+    /// The random faults of programs, sockets and services.
+    NamedFaults,
+    /// The random faults of single files.
+    FileFaults,
+    /// The rests of threads.
+    Rests,
+    /// The time before the first fault of real programs.
+    WarmUp,
+    /// The starts of commands.
+    Commands,
+    /// The client programs that random faults spare.
+    SparedClients,
+    /// The period with constant slowness.
+    SlowPeriod,
+    /// The episodes that aim at the moments of a trial.
+    Composed,
+    /// The clients that only read.
+    ReadingClients,
+    /// The leader that hears no other node.
+    DeafLeader,
+    /// The choice whether faults follow the pace of a failover.
+    Pace,
+    /// The period with lasting sickness.
+    Sickness,
+    /// The period with outages.
+    Outages,
+    /// The messages that arrive very late.
+    LateMessages,
+    /// The connections of a network with ordered links.
+    Connections,
+    /// The times at which requests arrive.
+    Arrivals,
+    /// The choice whether a seed tests the load.
+    Load,
+    /// The times at which the listed fault with this index repeats.
+    Repetitions(u32),
 }
 
 impl RandomSource {
-    // The enum is released, so further streams use numbers that no kind of fault and no link has.
-    pub(crate) const NAMED_FAULTS: Self = Self::Chaos(u8::MAX);
-    pub(crate) const FILE_FAULTS: Self = Self::Chaos(u8::MAX - 1);
-    pub(crate) const RESTS: Self = Self::Chaos(u8::MAX - 2);
-    pub(crate) const WARM_UP: Self = Self::Chaos(u8::MAX - 3);
-    pub(crate) const COMMANDS: Self = Self::Chaos(u8::MAX - 4);
-    pub(crate) const SPARED_CLIENTS: Self = Self::Chaos(u8::MAX - 5);
-    pub(crate) const SLOW_PERIOD: Self = Self::Chaos(u8::MAX - 6);
-    pub(crate) const COMPOSED: Self = Self::Chaos(u8::MAX - 7);
-    pub(crate) const READING_CLIENTS: Self = Self::Chaos(u8::MAX - 9);
-    pub(crate) const DEAF_LEADER: Self = Self::Chaos(u8::MAX - 10);
-    pub(crate) const PACE: Self = Self::Chaos(u8::MAX - 11);
-    pub(crate) const SICKNESS: Self = Self::Chaos(u8::MAX - 12);
-    pub(crate) const OUTAGES: Self = Self::Chaos(u8::MAX - 13);
-    pub(crate) const LATE_MESSAGES: Self = Self::Chaos(u8::MAX - 14);
-    pub(crate) const CONNECTIONS: Self = Self::Link(u32::MAX, u32::MAX);
-
-    /// Returns the source of the times at which the listed fault with this index repeats.
-    pub(crate) const fn repetitions_of(index: u32) -> Self {
-        Self::Fault(u32::MAX / 2 + index)
-    }
-
     /// Returns the number of the stream. The top byte is a tag, and the other bytes identify the source. A tag never
     /// changes and is never used again, because stored seeds would give other runs.
     const fn stream(self) -> u64 {
@@ -97,10 +105,26 @@ impl RandomSource {
             Self::Settings => (23, 0),
             Self::Stretch => (24, 0),
             Self::Starts => (25, 0),
-            Self::Sleepers => (26, 0),
             Self::Lasting => (27, 0),
-            Self::RestartsAfterFaults => (28, 0),
-            Self::RepeatedPowerFailures => (29, 0),
+            // The tags 26, 28 and 29 were used once.
+            Self::NamedFaults => (2, 255),
+            Self::FileFaults => (2, 254),
+            Self::Rests => (2, 253),
+            Self::WarmUp => (2, 252),
+            Self::Commands => (2, 251),
+            Self::SparedClients => (2, 250),
+            Self::SlowPeriod => (2, 249),
+            Self::Composed => (2, 248),
+            Self::ReadingClients => (2, 246),
+            Self::DeafLeader => (2, 245),
+            Self::Pace => (2, 244),
+            Self::Sickness => (2, 243),
+            Self::Outages => (2, 242),
+            Self::LateMessages => (2, 241),
+            Self::Arrivals => (2, 240),
+            Self::Load => (2, 239),
+            Self::Connections => (5, 0xffff_ffff_ffff),
+            Self::Repetitions(index) => (3, (u32::MAX / 2 + index) as u64),
         };
         (tag << 56) | number
     }
@@ -217,7 +241,7 @@ impl SeededRng {
     }
 
     /// Puts `items` in a random order.
-    pub fn shuffle<T>(&mut self, items: &mut [T]) {
+    pub(crate) fn shuffle<T>(&mut self, items: &mut [T]) {
         for last in (1..items.len()).rev() {
             if let Some(other) = self.index(last + 1) {
                 items.swap(last, other);
@@ -325,8 +349,6 @@ const QUANTILES: [u32; 257] = [
     173_985, 177_731, 181_704, 185_934, 190_455, 195_312, 200_558, 206_260, 212_507, 219_411,
     227_130, 235_882, 245_984, 257_933, 272_557, 291_410, 317_983, 363_409, 363_409,
 ];
-
-pub use crate::compat::cluster::rng::*;
 
 #[cfg(test)]
 mod tests {

@@ -83,9 +83,10 @@ pub(crate) trait Scheduler<M: Machine> {
     fn decide_notice_delivery(
         &mut self,
         cluster: &mut Cluster<M>,
-        ends: (Endpoint, Endpoint),
+        from: Endpoint,
+        to: Endpoint,
     ) -> SendOutcome {
-        let _ = (cluster, ends);
+        let _ = (cluster, from, to);
         SendOutcome::Arrives { after: Span::ZERO, duplicate_after: None }
     }
     fn sync_duration(&mut self, node: NodeId) -> Span;

@@ -6,6 +6,7 @@
 //! process stops, its requests that are under way still take effect.
 
 use super::disk_content::DiskChange;
+use super::disks::ProcessLife;
 use super::storage::SyncPoint;
 use super::{
     Cluster, Delivery, Payload, PendingAction, Scheduler, SendOutcome, TraceMark, grow_to,
@@ -163,7 +164,7 @@ impl<M: Machine> Cluster<M> {
     ) {
         let SharedDiskRequest { process_index, life, disk, number, .. } = request;
         let requester = self.processes[process_index].id;
-        let receiver = (process_index, life);
+        let receiver = ProcessLife { process_index, life };
         let fault_keeping_down = self.nodes[disk.index()].faults_keeping_disk_down.first().copied();
         let is_at_disk =
             matches!(request.kind, RequestKind::Flush { .. } | RequestKind::DelayedRead(..));
@@ -190,14 +191,22 @@ impl<M: Machine> Cluster<M> {
                     receiver,
                     disk,
                     ticket,
-                    (outcome, TraceMark(None)),
+                    outcome,
+                    TraceMark(None),
                     scheduler,
                 );
             }
             RequestKind::Sync(ticket) => {
                 if path.take_loss(number) {
-                    let failed = (DiskOutcome::Failed(DiskError::Io), TraceMark(None));
-                    return self.send_disk_response(receiver, disk, ticket, failed, scheduler);
+                    let failed = DiskOutcome::Failed(DiskError::Io);
+                    return self.send_disk_response(
+                        receiver,
+                        disk,
+                        ticket,
+                        failed,
+                        TraceMark(None),
+                        scheduler,
+                    );
                 }
                 let sync_point = self.nodes[disk.index()].volume(0).sync_point();
                 let after = scheduler.sync_duration(disk);
@@ -210,8 +219,9 @@ impl<M: Machine> Cluster<M> {
             RequestKind::Flush { power_failures_before, .. }
                 if power_failures_before != self.nodes[disk.index()].power_failure_count => {}
             RequestKind::Flush { sync_point, ticket, .. } => {
-                let outcome = self.end_sync(receiver, disk, 0, (sync_point, &ticket), scheduler);
-                self.send_disk_response(receiver, disk, ticket, outcome, scheduler);
+                let (outcome, cause) =
+                    self.end_sync(receiver, disk, 0, sync_point, &ticket, scheduler);
+                self.send_disk_response(receiver, disk, ticket, outcome, cause, scheduler);
             }
         }
     }
@@ -220,10 +230,11 @@ impl<M: Machine> Cluster<M> {
     /// arrives.
     fn send_disk_response(
         &mut self,
-        (process_index, life): (usize, u32),
+        ProcessLife { process_index, life }: ProcessLife,
         disk: NodeId,
         ticket: M::Ticket,
-        (outcome, cause): (DiskOutcome<M::Record>, TraceMark),
+        outcome: DiskOutcome<M::Record>,
+        cause: TraceMark,
         scheduler: &mut impl Scheduler<M>,
     ) {
         let to = self.processes[process_index].id.node;

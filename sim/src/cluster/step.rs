@@ -27,6 +27,18 @@ impl<M: Machine> Cluster<M> {
         input: Input<M>,
         scheduler: &mut impl Scheduler<M>,
     ) {
+        self.run_machine(process_index, scheduler, |machine, config, cx| {
+            machine.step(config, input, cx)
+        });
+    }
+
+    #[inline(always)]
+    pub(super) fn run_machine(
+        &mut self,
+        process_index: usize,
+        scheduler: &mut impl Scheduler<M>,
+        step: impl FnOnce(&mut M, &M::Config, &mut Context<'_, M>),
+    ) {
         self.begin_step(process_index);
         let process = &mut self.processes[process_index];
         // During the step, the machine is outside the cluster. It returns there only if no effect has stopped the
@@ -37,7 +49,7 @@ impl<M: Machine> Cluster<M> {
         let assertions =
             LibraryAssertions::begin(self.planted_bug, self.rare_paths.dice(process_index));
         let mut host = StepHost { cluster: self, process: id, process_index, scheduler };
-        machine.step(&config, input, &mut Context::new(id, &mut host));
+        step(&mut machine, &config, &mut Context::new(id, &mut host));
         assertions.pass_to(&mut host);
         let process = &mut self.processes[process_index];
         let is_undisturbed = process.effect_handling == EffectHandling::Perform;
@@ -144,7 +156,9 @@ impl<M: Machine> Cluster<M> {
             }
             Effect::Reply { call, reply } => self.send_reply(process_index, call, reply, scheduler),
             Effect::Notify { to, notice } => self.send_notice(process_index, to, notice, scheduler),
-            Effect::Spawn(part) => self.spawn(ProcessId { node: process.node, part }, scheduler),
+            Effect::Spawn(part) => {
+                self.spawn(process_index, ProcessId { node: process.node, part }, scheduler)
+            }
             Effect::Kill(part) => {
                 self.kill(process_index, ProcessId { node: process.node, part }, scheduler);
             }
@@ -188,8 +202,10 @@ impl<M: Machine> Cluster<M> {
         if self.apply_notice_bug() {
             return;
         }
-        let ends = (self.endpoint(process_index), self.endpoint(receiver_index));
-        if let SendOutcome::Arrives { after, .. } = scheduler.decide_notice_delivery(self, ends) {
+        let from = self.endpoint(process_index);
+        let to = self.endpoint(receiver_index);
+        if let SendOutcome::Arrives { after, .. } = scheduler.decide_notice_delivery(self, from, to)
+        {
             let last_notice_arrival = &mut self.processes[process_index].last_notice_arrival;
             *last_notice_arrival = scheduler.now().after(after).max(*last_notice_arrival);
             let mut delivery = Delivery::new(Input::Notice { from: process.part, notice });
@@ -311,9 +327,10 @@ impl<M: Machine> Cluster<M> {
     ) {
         let process = self.processes[process_index].id;
         scheduler.see_frequent(self, &Event::Replied { process, id, reply: &reply });
-        let Some(client) = client_of(id).filter(|client| client.0 < self.client_count) else {
+        let client = Client::of(id);
+        if client.0 >= self.client_count && !(self.has_script && client.is_of_script()) {
             return;
-        };
+        }
         let from = self.endpoint(process_index);
         let to = self.client_endpoint(client);
         if let SendOutcome::Arrives { after, .. } =
@@ -323,10 +340,6 @@ impl<M: Machine> Cluster<M> {
             self.schedule(PendingAction::Reply { client, id, reply, cause }, after, scheduler);
         }
     }
-}
-
-pub(crate) fn client_of(id: CallId) -> Option<Client> {
-    Some(Client::of(id))
 }
 
 pub(crate) const fn call_id(client: Client, nth: u32) -> CallId {

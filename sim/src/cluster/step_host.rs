@@ -5,8 +5,8 @@ use super::slab::fill;
 use super::{
     Cluster, MessageInFlight, NO_NAME_SERVER, ReachedAssertion, Scheduler, library_assertions,
 };
-use crate::scenario::{NamedKind, SocketFault};
-use interregnum_core::internal::FIXED_TIMING;
+use crate::scenario::{ChaosKind, SocketFault};
+use interregnum_core::behaviour::FIXED_TIMING;
 use interregnum_core::{
     Activity, Assertion, DiskError, DiskPlace, DiskSlot, Effect, FileOperation, Host, Life,
     LocalTime, Machine, NodeId, Preview, ProcessId, RecordRange, Span, Volume, WallTime,
@@ -94,6 +94,7 @@ impl<M: Machine, D: Scheduler<M>> Host<M> for StepHost<'_, M, D> {
         }
         let planted = self.cluster.planted_bug.as_mut().filter(|(planted, _)| *planted == name);
         planted.map(|(_, count)| *count += 1).is_some()
+            || self.cluster.recorded_bugs.contains(&name)
     }
 
     fn rarely(&mut self, name: &'static str) -> bool {
@@ -131,7 +132,7 @@ impl<M: Machine, D: Scheduler<M>> Host<M> for StepHost<'_, M, D> {
             for process in &self.cluster.processes {
                 let ends = [process.id.node; 2];
                 if !process.is_up
-                    && self.scheduler.foresees_fault(NamedKind::UnknownName.class(), ends)
+                    && self.scheduler.foresees_fault(ChaosKind::UnknownName.class(), ends)
                 {
                     preview.unknown_names.insert(process.id.node);
                 }

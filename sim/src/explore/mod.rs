@@ -31,8 +31,9 @@ mod state_key;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use search_result::ExclusionCount;
 pub use search_result::{
-    ExclusionCount, ExerciseCount, NoWatcher, SearchEnd, SearchResult, SearchStatus, SearchWatcher,
+    ExerciseCount, NoWatcher, SearchEnd, SearchResult, SearchStatus, SearchWatcher,
 };
 pub use state_key::{Budgets, StateKey};
 
@@ -165,5 +166,3 @@ impl<'a, M: Model> Search<'a, M> {
         self.watch.stops(progress).then_some(SearchEnd::Cancelled)
     }
 }
-
-pub use crate::compat::explore::root::*;

@@ -38,7 +38,7 @@ pub(super) struct Aftermath {
     /// The beginning of the present outage after a probe.
     waiting_since: Option<TrueTime>,
     /// True once data is lost or the members have changed. A fresh cluster would then be another one.
-    is_altered: bool,
+    pub(super) is_altered: bool,
     pub(super) measurement: Option<Measurement>,
 }
 
@@ -55,6 +55,12 @@ impl Aftermath {
             is_altered: false,
             measurement: None,
         }
+    }
+
+    /// Returns true from the middle of the time for the recovery until the end of the measurement.
+    pub(super) fn is_due(&self, now: TrueTime) -> bool {
+        let half = self.within.mul_div_floor(1, 2);
+        self.probed.is_some() || self.counts_from.is_some_and(|from| from <= now.after(half))
     }
 
     /// The outage after a probe says nothing if too few nodes are left.

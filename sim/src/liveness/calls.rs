@@ -4,12 +4,16 @@ use super::aftermath::Measurement;
 use super::excuse::Excuse;
 use super::stopwatch::{Ruling, Terms};
 use super::{Liveness, ServiceGuarantee};
+use crate::check::promise::Excuses;
 use crate::check::promise::{Core, Lapse, Promise};
 use crate::check::{Property, Report, View};
 use crate::cluster::clock::TrueTime;
 use crate::measure::latency::Outage;
 use crate::system::workload::ResultKind;
-use interregnum_core::{Machine, ProcessId};
+use interregnum_core::{Machine, ProcessId, Span};
+
+/// The longest wait without a doubt, if the system says that it may not be able to serve at all.
+const LIMIT_UNDER_OBSTACLE: Span = Span::secs(10);
 
 impl<M: Machine> Liveness<'_, M> {
     /// Returns false if a sound system may leave this call unanswered, so that it begins no wait.
@@ -45,33 +49,25 @@ impl<M: Machine> Liveness<'_, M> {
         let property = slow.map(|slow| slow.property).or(self.guarantee.property)?;
         let ServiceGuarantee { bound, calm_bound, .. } = self.guarantee;
         let stated = if self.health.calm.is_some() { calm_bound } else { bound };
-        let mut terms = self.terms((stated, false), slow.map(|it| it.within), view);
+        let mut terms = self.terms(stated, Excuses::Usual, slow.map(|it| it.within), view);
         if self.guarantee.property.is_none() {
             terms.stated = slow?.within;
         }
-        if slow.is_some_and(|slow| slow.obstacle.is_some()) {
-            terms.limit = terms.limit.and(Err(Excuse::Slowness));
+        if let Some(obstacle) = slow.and_then(|slow| slow.obstacle) {
+            terms.excuse.get_or_insert(Excuse::Obstacle(obstacle));
+            terms.limit = terms.limit.min(LIMIT_UNDER_OBSTACLE);
         }
         Some((property, terms))
     }
 
     pub(super) fn judge_service(&mut self, view: View<'_, M>, report: &mut Report) {
-        let now = view.now();
-        let Some((property, terms)) = self.service_terms(view) else {
-            return self.slow_faults.on_excused_wait();
-        };
-        // Faults such as a high loss prevent a failure, but must not turn a dead cluster into a pass.
-        if !self.slow_faults.is_empty() && terms.limit != Err(Excuse::TooFewNodes) {
-            self.slow_faults.on_wait(now, terms.limit.ok(), self.guarantee.bound);
-        } else {
-            self.slow_faults.on_excused_wait();
-        }
+        let Some((property, terms)) = self.service_terms(view) else { return };
         let ruling = self.service.judge(terms, &self.health, view);
         if !matches!(ruling, Ruling::InTime) {
             let is_slow = !self.slow_faults.is_empty();
             let promise =
                 Promise::new(property, terms.stated, move |it| describe_outage(it, is_slow));
-            self.apply_ruling(&promise, ruling, now, report);
+            self.apply_ruling(&promise, ruling, view, report);
         }
     }
 
@@ -91,7 +87,6 @@ impl<M: Machine> Liveness<'_, M> {
         {
             self.counts_of(property).exercised(now);
         }
-        self.slow_faults.on_service();
         if let Some(aftermath) = &mut self.aftermath {
             aftermath.on_service(now);
         }

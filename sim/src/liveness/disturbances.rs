@@ -1,13 +1,15 @@
 //! Records where the cluster is disturbed, so that the nodes outside these places can be required to serve.
 
 use crate::cluster::clock::TrueTime;
-use crate::scenario::{ChaosKind, Fault, Members, NamedKind, Ratio};
+use crate::scenario::{ChaosKind, Fault, FaultKind, Members, Ratio};
 use crate::system::{Slowness, TrueDelays};
 use interregnum_core::{NodeId, NodeSet, ProcessId, Span};
 use litemap::LiteMap;
 
-/// The highest share of lost messages under which a healthy core must still serve.
+/// A node that loses a greater share of its messages is sick. Then the others must serve without it.
 const SMALL_LOSS_PPM: u32 = 20_000;
+
+const MILLION: u64 = 1_000_000;
 
 /// Links, from each node of the first set to each node of the second.
 type Links = Vec<(NodeSet, NodeSet)>;
@@ -18,9 +20,9 @@ pub(crate) struct InjectedFault<'f> {
     /// Its kind, as events name it.
     pub(crate) name: &'f str,
     pub(crate) fault: &'f Fault,
-    pub(crate) is_listed: bool,
     pub(crate) nodes: NodeSet,
     pub(crate) cut_links: &'f [(NodeSet, NodeSet)],
+    pub(crate) hits_all_nodes: bool,
     pub(crate) hits_clients: bool,
     /// The nodes whose storage it can harm.
     pub(crate) users_of_disks: NodeSet,
@@ -42,7 +44,10 @@ enum Effect {
     /// The system may promise a limit for it.
     Slowness,
     Duplicates,
-    SmallLoss(Ratio),
+    /// The fault lengthens each limit.
+    Loss(Ratio),
+    /// Its nodes cannot serve: their disks hang, or they lose all messages.
+    Disabling,
     /// The fault may prevent each attempt to recover, as the errors of a disk do.
     Varying,
 }
@@ -102,8 +107,11 @@ pub(super) struct Disturbances {
     /// The share of messages that the network loses without any fault.
     network_loss: Ratio,
     faults: LiteMap<u32, PresentFault>,
-    /// True if all present faults have a constant effect, and the network loses few messages.
+    has_queues: bool,
+    /// True if all present faults have a constant effect, the network loses few messages, and none waits in a queue.
     pub(super) is_steady: bool,
+    /// The number of attempts that a recovery may need under the present loss.
+    pub(super) attempts: u64,
     /// The nodes whose disks any fault has hit so far. They may exit long after it.
     harmed_disks: NodeSet,
     /// This leaves out the faults that still last.
@@ -112,14 +120,15 @@ pub(super) struct Disturbances {
 
 impl Disturbances {
     pub(super) fn new(recovers_fully: bool, network_loss: Ratio) -> Self {
-        let is_steady = network_loss.as_ppm() <= SMALL_LOSS_PPM;
-        Self { recovers_fully, network_loss, is_steady, ..Self::default() }
+        let mut faults = Self { recovers_fully, network_loss, ..Self::default() };
+        faults.update();
+        faults
     }
 
-    /// Returns the nodes and shared disks that cannot serve, because their disks hang.
-    pub(super) fn hung_disks(&self) -> Unsteady {
+    /// Returns the nodes and shared disks that cannot serve although they run.
+    pub(super) fn unable_nodes(&self) -> Unsteady {
         let mut unsteady = Unsteady::default();
-        for fault in self.faults.values().filter(|fault| fault.kind == Some(ChaosKind::HungDisk)) {
+        for fault in self.faults.values().filter(|fault| fault.effect == Effect::Disabling) {
             unsteady.nodes = unsteady.nodes.union(fault.nodes);
         }
         unsteady
@@ -127,30 +136,26 @@ impl Disturbances {
 
     pub(super) fn add_fault(&mut self, injected: &InjectedFault<'_>, now: TrueTime) {
         let InjectedFault { id, name, fault, nodes, .. } = *injected;
-        let kind = ChaosKind::ALL.iter().copied().find(|kind| kind.field() == name);
-        let loss = fault.loss.as_ref().filter(|loss| loss.only.is_none());
-        let effect = match (kind, loss) {
+        let kind = ChaosKind::GENERAL.iter().copied().find(|kind| kind.field() == name);
+        let effect = match (kind, &fault.kind) {
             _ if Slowness::is_caused_by(fault) => Effect::Slowness,
             // These only change what a stop or a restart means to the other nodes.
-            _ if matches!(
-                fault.named_kind(),
-                Some(NamedKind::UnknownName | NamedKind::NewAddress)
-            ) =>
-            {
-                Effect::Constant
-            }
-            _ if name == Members::CHANGE || NamedKind::of_name(name).is_some() => Effect::Varying,
-            (Some(ChaosKind::Duplication), _) => Effect::Duplicates,
-            (_, Some(loss)) if loss.ratio.as_ppm() <= SMALL_LOSS_PPM => {
-                Effect::SmallLoss(loss.ratio)
-            }
+            (_, FaultKind::UnknownName(_) | FaultKind::NewAddress(_)) => Effect::Constant,
+            (None, _) => Effect::Varying,
+            (_, FaultKind::Duplication(_)) => Effect::Duplicates,
+            (Some(ChaosKind::HungDisk), _) => Effect::Disabling,
+            (_, FaultKind::Loss(loss)) if loss.only.is_none() => match loss.ratio.as_ppm() {
+                1_000_000.. => Effect::Disabling,
+                ppm if ppm <= SMALL_LOSS_PPM || injected.hits_all_nodes => Effect::Loss(loss.ratio),
+                _ => Effect::Varying,
+            },
             (Some(kind), _) if !kind.allows_service() => Effect::Varying,
             _ => Effect::Constant,
         };
         let concerns_any_core = !self.recovers_fully
             || name == Members::CHANGE
             || injected.hits_clients
-            || matches!(effect, Effect::Slowness | Effect::SmallLoss(_));
+            || matches!(effect, Effect::Slowness | Effect::Loss(_));
         let places = if concerns_any_core {
             vec![Place::Everywhere]
         } else if effect == Effect::Duplicates {
@@ -164,26 +169,40 @@ impl Disturbances {
             self.harmed_disks = self.harmed_disks.union(injected.users_of_disks);
         }
         self.faults.insert(id, PresentFault { kind, effect, places, nodes, began_at: now });
-        self.update_steadiness();
+        self.update();
     }
 
     pub(super) fn remove_fault(&mut self, id: u32, now: TrueTime) {
         if let Some(fault) = self.faults.remove(&id) {
             add_length(&mut self.delays, &fault, now);
         }
-        self.update_steadiness();
+        self.update();
     }
 
     /// Forgets all faults at the calm phase. Those that outlast it hit only nodes that are not needed.
     pub(super) fn end_all(&mut self) {
         self.faults.clear();
         self.network_loss = Ratio::default();
-        self.is_steady = true;
+        self.has_queues = false;
+        self.update();
     }
 
-    fn update_steadiness(&mut self) {
+    pub(super) fn expect_queues(&mut self) {
+        self.has_queues = true;
+        self.update();
+    }
+
+    fn update(&mut self) {
         self.is_steady = self.network_loss.as_ppm() <= SMALL_LOSS_PPM
+            && !self.has_queues
             && self.faults.values().all(|fault| fault.effect == Effect::Constant);
+        let mut loss_ppm = u64::from(self.network_loss.as_ppm());
+        for fault in self.faults.values() {
+            if let Effect::Loss(ratio) = fault.effect {
+                loss_ppm += u64::from(ratio.as_ppm());
+            }
+        }
+        self.attempts = attempts_under(loss_ppm.min(MILLION));
     }
 
     pub(super) const fn has_hit_disk_of(&self, node: NodeId) -> bool {
@@ -197,6 +216,12 @@ impl Disturbances {
 
     pub(super) fn places_of_fault(&self, id: u32) -> Vec<Place> {
         self.faults.get(&id).map_or_else(|| vec![Place::Everywhere], |fault| fault.places.clone())
+    }
+
+    pub(super) fn lengthens_limits(&self, id: u32) -> bool {
+        self.faults
+            .get(&id)
+            .is_some_and(|it| matches!(it.effect, Effect::Slowness | Effect::Loss(_)))
     }
 
     pub(super) fn has_faults(&self) -> bool {
@@ -218,35 +243,12 @@ impl Disturbances {
             .all(|fault| matches!(fault.effect, Effect::Constant | Effect::Slowness))
     }
 
-    /// Returns true if a healthy core must serve in spite of the messages that the network loses without any fault.
-    pub(super) const fn is_network_loss_small(&self) -> bool {
-        self.recovers_fully && self.network_loss.as_ppm() <= SMALL_LOSS_PPM
-    }
-
-    /// Returns the share of messages that are lost at random, apart from the losses that count as changes.
-    fn small_loss_ppm(&self) -> u32 {
-        let mut ppm = if self.is_network_loss_small() { self.network_loss.as_ppm() } else { 0 };
-        for fault in self.faults.values() {
-            if let Effect::SmallLoss(ratio) = fault.effect {
-                ppm = ppm.saturating_add(ratio.as_ppm());
-            }
-        }
-        ppm
-    }
-
-    pub(super) fn has_small_loss(&self) -> bool {
-        self.small_loss_ppm() > 0
-    }
-
-    /// Returns true if several small losses add up to a high one.
-    pub(super) fn is_loss_high(&self) -> bool {
-        self.small_loss_ppm() > SMALL_LOSS_PPM
-    }
-
-    /// Returns the places of the faults with a varying effect.
+    /// Returns the places of the faults with a varying effect, and of those that disable nodes.
     pub(super) fn unsteady_places(&self) -> Unsteady {
         let mut unsteady = Unsteady::default();
-        for fault in self.faults.values().filter(|fault| fault.effect == Effect::Varying) {
+        let is_unsteady =
+            |it: &&PresentFault| matches!(it.effect, Effect::Varying | Effect::Disabling);
+        for fault in self.faults.values().filter(is_unsteady) {
             for place in &fault.places {
                 unsteady.add(place);
             }
@@ -267,6 +269,22 @@ impl Disturbances {
     }
 }
 
+/// Returns the number of attempts of which one succeeds in 996 of 1,000 cases, if each needs 8 messages. Any loss allows three
+/// attempts, because a run has many recoveries. The result is at most 10,000.
+fn attempts_under(loss_ppm: u64) -> u64 {
+    if loss_ppm == 0 {
+        return 1;
+    }
+    let success_ppm = (0..8).fold(MILLION, |ppm, _| ppm * (MILLION - loss_ppm) / MILLION);
+    let mut all_fail_ppm = MILLION;
+    let mut attempts = 0;
+    while (all_fail_ppm > 4_000 || attempts < 3) && attempts < 10_000 {
+        all_fail_ppm = all_fail_ppm * (MILLION - success_ppm) / MILLION;
+        attempts += 1;
+    }
+    attempts
+}
+
 const fn harms_disks(kind: ChaosKind) -> bool {
     use ChaosKind::*;
     kind.damages_data() || matches!(kind, DiskError | FullDisk | HungDisk | DeadDisk | StaleRead)
@@ -279,5 +297,16 @@ fn add_length(delays: &mut TrueDelays, fault: &PresentFault, now: TrueTime) {
         Some(ChaosKind::Pause) => delays.longest_pause = delays.longest_pause.max(length),
         Some(ChaosKind::HungDisk | ChaosKind::Slow) => delays.longest = delays.longest.max(length),
         _ => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn loss_lengthens_a_limit_without_a_cliff() {
+        let attempts = [0, 1, 2, 3, 5, 10, 20, 100].map(|percent| attempts_under(percent * 10_000));
+        assert_eq!(attempts, [1, 3, 3, 4, 6, 10, 31, 10_000]);
     }
 }

@@ -4,7 +4,7 @@
 //! client that is a node of its own may stay with one server, so it is owed a result only if all nodes are healed.
 
 use crate::check::promise::{Demand, Promise};
-use crate::check::{Check, Property, PropertyCounts, Remark, Report, View};
+use crate::check::{Check, ExcusedWait, Property, PropertyCounts, Remark, Report, View};
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Client, Event, EventKind, EventKinds};
 use interregnum_core::{Machine, NodeSet, Span};
@@ -37,7 +37,8 @@ struct WatchedClient {
 
 impl<M: Machine> EachClientServed<M> {
     pub(crate) const fn new(
-        (property, limit): (&'static Property, Span),
+        property: &'static Property,
+        limit: Span,
         awaits_service: fn(&M::Call, View<'_, M>) -> bool,
         are_clients_nodes: bool,
     ) -> Self {
@@ -116,7 +117,12 @@ impl<M: Machine> EachClientServed<M> {
                  owed a result only after the faults",
                 self.property.id
             );
-            report.remarks.push(Remark::Excused(since, text));
+            report.remarks.push(Remark::Excused(ExcusedWait {
+                property: self.property.id,
+                since,
+                text,
+                has_proof: true,
+            }));
         }
     }
 
@@ -138,13 +144,14 @@ impl<M: Machine> Check<M> for EachClientServed<M> {
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
         match *event {
-            Event::Calm { core } => {
-                self.healed = Some(core);
+            Event::Calm { healed } => {
+                self.healed = Some(healed);
                 self.served_at = None;
                 for client in Vec::from_iter(self.clients.keys().copied()) {
                     self.demand_if_owed(client, view, report);
                 }
             }
+            Event::Asked { client, .. } if client.is_of_script() => {}
             Event::Asked { client, to, call, .. } if (self.awaits_service)(call, view) => {
                 self.called.insert(to.node);
                 let watched = self.watch(client);

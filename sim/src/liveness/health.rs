@@ -93,8 +93,8 @@ impl<'r, M: Machine> Health<'r, M> {
                 self.faults.remove_fault(index, now);
                 places
             }
-            Event::Calm { core } => {
-                self.calm = Some((now, core));
+            Event::Calm { healed } => {
+                self.calm = Some((now, healed));
                 self.changed_at = now;
                 self.has_had_quorum = false;
                 self.faults.end_all();
@@ -168,7 +168,7 @@ impl<'r, M: Machine> Health<'r, M> {
         let is_outdated = || view.now().since(self.searched_at) > SEARCH_INTERVAL;
         if self.has_quorum.is_none_or(|has_quorum| !has_quorum && is_outdated()) {
             self.searched_at = view.now();
-            self.has_quorum = Some(self.core_without(&self.faults.hung_disks(), view).is_some());
+            self.has_quorum = Some(self.core_without(&self.faults.unable_nodes(), view).is_some());
             self.has_had_quorum |= self.has_quorum == Some(true);
         }
         self.has_quorum == Some(true)
@@ -196,6 +196,16 @@ impl<'r, M: Machine> Health<'r, M> {
             return Ok(Core::Unchanged(self.changed_at));
         }
         self.core_without(&unsteady, view).map(Core::Steady).ok_or(excuse)
+    }
+
+    /// Returns true if these nodes alone are enough to serve.
+    pub(super) fn has_core_among(&self, mut nodes: NodeSet, view: View<'_, M>) -> bool {
+        if let Some((_, healed)) = self.calm {
+            nodes = nodes.intersection(healed);
+        }
+        let mut unsteady = self.faults.unsteady_places();
+        unsteady.nodes = unsteady.nodes.union(view.nodes().difference(nodes));
+        self.core_without(&unsteady, view).is_some()
     }
 
     fn core_without(&self, unsteady: &Unsteady, view: View<'_, M>) -> Option<NodeSet> {

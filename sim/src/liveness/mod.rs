@@ -3,7 +3,7 @@
 //! **A promise is broken if progress is demanded, and none comes within its limit, while enough nodes stay healthy.** The calm
 //! phase is one way to get such nodes, and a time in which the faults leave them alone is another. Checks declare a [`Promise`]
 //! and report its demands. The promise of `System::service` needs no check, because the simulator sees all calls and answers.
-//! A wait that outlasts its limit and does not fail the run is named in the result, with its excuse.
+//! A wait that outlasts its limit and does not fail the run is named in the result. Its excuse is a proof or a doubt.
 //!
 //! | module | content |
 //! | --- | --- |
@@ -34,7 +34,7 @@ pub(crate) use healthy_core::RequiredNodes;
 pub(crate) use slow_faults::UnderSlowness;
 
 use crate::check::promise::Promise;
-use crate::check::{Failure, Property, PropertyCounts, View};
+use crate::check::{ExcusedWait, Failure, Property, PropertyCounts, View};
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::Event;
 use crate::scenario::{ChaosKind, Ratio};
@@ -53,6 +53,9 @@ use updates::Updates;
 /// A function that returns the time that the system may lose because its timeouts have grown.
 type AllowanceOf<'r, M> = Box<dyn Fn(View<'_, M>, &TrueDelays) -> Span + Send + 'r>;
 
+/// A function that returns the sets of nodes with equal settings.
+type EqualSettingsOf<'r, M> = Box<dyn Fn(View<'_, M>) -> Vec<NodeSet> + Send + 'r>;
+
 /// All that the judge must know of a system and its scenario.
 pub(crate) struct ServiceGuarantee<'r, M: Machine> {
     /// The property of `System::service`.
@@ -63,6 +66,7 @@ pub(crate) struct ServiceGuarantee<'r, M: Machine> {
     pub(crate) calm_bound: Span,
     pub(crate) under_slowness: ServiceUnder<'r>,
     pub(crate) allowance: AllowanceOf<'r, M>,
+    pub(crate) equal_settings: EqualSettingsOf<'r, M>,
     pub(crate) full_recovery: Option<FullRecovery>,
     /// True if the run goes on for a further limit once all is well, so that a relapse shows.
     pub(crate) awaits_relapse: bool,
@@ -82,6 +86,7 @@ impl<M: Machine> ServiceGuarantee<'_, M> {
             calm_bound: Span::ZERO,
             under_slowness: Box::new(|_| UnderSlowness::default()),
             allowance: Box::new(|_, _| Span::ZERO),
+            equal_settings: Box::new(|_| Vec::new()),
             full_recovery: None,
             awaits_relapse: false,
             network_loss: Ratio::default(),
@@ -103,13 +108,15 @@ pub(crate) struct Liveness<'r, M: Machine> {
     service: Stopwatch,
     promises: Vec<(Promise, Stopwatch)>,
     pub(crate) counts: Vec<PropertyCounts>,
-    /// The text of each excused wait, and the beginning of the first such wait.
-    excused: Vec<(String, TrueTime)>,
+    /// The first wait with each excuse.
+    excused: Vec<ExcusedWait>,
     /// The last time at which a wait can begin that the end of the run waits for.
     waits_until: Option<TrueTime>,
     /// The first promise that was broken in the calm phase. Its failure waits for the end of the run, because a wrong result that
     /// the checks may still find is worse.
     broken: Option<(Promise, Failure)>,
+    /// True while a script drives the run. It may hold messages back, which no event shows.
+    is_scripted: bool,
     /// True while the checks finish.
     is_finishing: bool,
     /// False once that has happened, or the system claims nothing any more.
@@ -143,6 +150,7 @@ impl<'r, M: Machine> Liveness<'r, M> {
             excused: Vec::new(),
             waits_until: None,
             broken: None,
+            is_scripted: false,
             is_finishing: false,
             is_judging: true,
             result: None,
@@ -161,6 +169,21 @@ impl<'r, M: Machine> Liveness<'r, M> {
         self.health.member_sets = sets;
     }
 
+    /// Suspends all limits.
+    pub(crate) const fn begin_script(&mut self) {
+        self.is_scripted = true;
+    }
+
+    /// Lets all limits begin anew.
+    pub(crate) fn end_script(&mut self, now: TrueTime) {
+        self.is_scripted = false;
+        if let Some(aftermath) = &mut self.aftermath {
+            aftermath.on_delay(now);
+        }
+        let change = self.health.change_everywhere(now, Excuse::Script);
+        self.apply(&change, now);
+    }
+
     /// Records a fault just before the event of its beginning.
     pub(crate) fn add_fault(&mut self, fault: &InjectedFault<'_>, now: TrueTime) {
         self.measure_updates(now);
@@ -174,14 +197,20 @@ impl<'r, M: Machine> Liveness<'r, M> {
             Event::Probe { .. } => return,
             // A fault during the start can prevent the first answer.
             Event::FaultBegan { kind, .. } => {
-                let kind = ChaosKind::ALL.iter().find(|known| known.field() == kind);
-                if kind.is_some_and(|kind| kind.allows_service() && kind.disconnects_nodes()) {
+                let silences_clients = kind == ChaosKind::ReadsOnly.label();
+                let kind = ChaosKind::GENERAL.iter().find(|known| known.field() == kind);
+                let cuts =
+                    kind.is_some_and(|kind| kind.allows_service() && kind.disconnects_nodes());
+                if silences_clients || cuts {
                     self.unserved.end_start(now);
                 }
             }
             Event::FaultEnded { index, .. } => {
                 self.measure_updates(now);
                 self.slow_faults.on_end(Some(index));
+                if self.health.faults.lengthens_limits(index) {
+                    self.doubt_overdue_waits();
+                }
             }
             Event::Calm { .. } => self.on_calm(now),
             _ => {}
@@ -206,9 +235,23 @@ impl<'r, M: Machine> Liveness<'r, M> {
         }
         self.unserved.forget_start();
         self.end_unserved(now);
+        self.doubt_overdue_waits();
         self.service.on_calm(now);
         for (_, stopwatch) in &mut self.promises {
             stopwatch.on_calm(now);
+        }
+    }
+
+    fn doubt_overdue_waits(&mut self) {
+        let ruling = self.service.doubt_if_overdue();
+        if let Some(property) = self.guarantee.property {
+            self.note_excuse(property, Promise::CLIENTS_WAITED, ruling);
+        }
+        for index in 0..self.promises.len() {
+            let (promise, stopwatch) = &mut self.promises[index];
+            let ruling = stopwatch.doubt_if_overdue();
+            let promise = promise.clone();
+            self.note_excuse(promise.property, &promise.wait, ruling);
         }
     }
 
@@ -223,7 +266,7 @@ impl<'r, M: Machine> Liveness<'r, M> {
 
     /// Handles a message, call or disk request that the network loses without any fault.
     pub(crate) fn on_random_loss(&mut self, now: TrueTime) {
-        if self.health.faults.is_network_loss_small() {
+        if self.health.faults.recovers_fully {
             self.health.mark_change(now);
         } else {
             let change = self.health.change_everywhere(now, Excuse::RandomFault);
@@ -251,6 +294,44 @@ impl<'r, M: Machine> Liveness<'r, M> {
         }
     }
 
+    /// Records that nodes or links have a limited capacity until the calm phase, so that checks cannot rely on the usual delays.
+    pub(crate) fn expect_queues(&mut self) {
+        self.health.faults.expect_queues();
+    }
+
+    /// Lets all limits begin anew, because a message has waited in a queue for longer than they assume.
+    pub(crate) fn on_queueing(&mut self, now: TrueTime, wait: Span) {
+        self.health.faults.add_delay(wait);
+        let change = self.health.change_everywhere(now, Excuse::Queues);
+        self.apply(&change, now);
+    }
+
+    /// Returns true if the cluster has lost data or changed its members, so that no run without faults is its equal.
+    pub(crate) fn is_altered(&self) -> bool {
+        self.aftermath.as_ref().is_some_and(|aftermath| aftermath.is_altered)
+    }
+
+    pub(crate) fn has_wait(&self) -> bool {
+        self.service.is_running() || self.promises.iter().any(|(_, watch)| watch.is_running())
+    }
+
+    /// Returns true if some wait has used half of its limit.
+    pub(crate) fn has_long_wait(&self, now: TrueTime) -> bool {
+        self.service.is_long(self.guarantee.bound, now)
+            || self.promises.iter().any(|(promise, watch)| watch.is_long(promise.limit, now))
+    }
+
+    /// Returns true if the service is measured for the comparison with a fresh cluster, or soon will be.
+    pub(crate) fn is_measuring_aftermath(&self, now: TrueTime) -> bool {
+        self.aftermath.as_ref().is_some_and(|aftermath| aftermath.is_due(now))
+    }
+
+    /// Lets all limits begin anew, because rare paths may have caused the waits so far.
+    pub(crate) fn forgive_rare_paths(&mut self, now: TrueTime) {
+        let change = self.health.change_everywhere(now, Excuse::RarePath);
+        self.apply(&change, now);
+    }
+
     /// Returns the time that the system may lose from now on, because its timeouts have grown.
     pub(crate) fn present_allowance(&self, view: View<'_, M>) -> Span {
         (self.guarantee.allowance)(view, &self.health.faults.true_delays(view.now()))
@@ -264,17 +345,17 @@ impl<'r, M: Machine> Liveness<'r, M> {
 
     /// Returns true if enough nodes can serve under constant faults, and nothing has changed for `quiet_time`. By default, that
     /// is the bound of the guarantee.
-    pub(crate) fn is_stable(&mut self, view: View<'_, M>, quiet_time: Option<Span>) -> bool {
-        let quiet_time = quiet_time.or(self.guarantee.property.map(|_| self.guarantee.bound));
-        quiet_time.is_some_and(|time| view.now().since(self.health.changed_at()) > time)
+    pub(crate) fn is_stable(&mut self, view: View<'_, M>, quiet_time: Span) -> bool {
+        view.now().since(self.health.changed_at()) > quiet_time
             && self.is_before_calm()
             && self.slow_faults.is_empty()
             && self.health.faults.are_constant()
             && self.can_serve(view)
     }
 
+    /// Returns true in the time of the planned faults, unless nothing is judged any more.
     const fn is_before_calm(&self) -> bool {
-        self.is_judging && self.health.calm.is_none()
+        self.is_judging && !self.is_scripted && self.health.calm.is_none()
     }
 
     #[inline]

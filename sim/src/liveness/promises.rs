@@ -3,46 +3,55 @@
 use super::Liveness;
 use super::excuse::Excuse;
 use super::stopwatch::{Ruling, Stopwatch, Terms};
+use crate::check::promise::Excuses;
 use crate::check::promise::{Core, Demand, Lapse, Promise};
-use crate::check::{Failure, Property, PropertyCounts, Remark, Report, View};
+use crate::check::{ExcusedWait, Failure, Property, PropertyCounts, Remark, Report, View};
 use crate::cluster::clock::TrueTime;
 use interregnum_core::{Machine, Span};
 
-/// The factor by which a small loss of messages, or a mild slowness, lengthens a limit.
-const FACTOR_FOR_MILD_FAULTS: u64 = 3;
+/// The factor by which a mild slowness lengthens a limit.
+const FACTOR_FOR_MILD_SLOWNESS: u64 = 3;
 
 impl<M: Machine> Liveness<'_, M> {
     /// Returns the terms for a promise with this limit. `slow_limit` is its own limit under the present slowness, if it has one.
     pub(super) fn terms(
         &mut self,
-        (stated, has_further_excuses): (Span, bool),
+        stated: Span,
+        excuses: Excuses,
         slow_limit: Option<Span>,
         view: View<'_, M>,
     ) -> Terms {
-        let is_strict = self.guarantee.full_recovery.is_some() && !has_further_excuses;
-        let limit = match self.standing_excuse(is_strict, has_further_excuses, view) {
-            Some(excuse) => Err(excuse),
-            None => self.lengthen(stated, slow_limit, is_strict, view),
-        };
-        Terms { stated, limit, is_strict, is_last: self.is_finishing }
+        let is_strict = self.guarantee.full_recovery.is_some() && excuses == Excuses::Usual;
+        let excuse = self.standing_excuse(is_strict, excuses, view);
+        let mut terms =
+            Terms { stated, limit: stated, excuse, is_strict, is_last: self.is_finishing };
+        if self.health.calm.is_some() {
+            terms.limit = stated + view.calm_allowance();
+        } else {
+            self.lengthen(&mut terms, slow_limit, view);
+        }
+        terms
     }
 
-    /// Returns the reason why no limit applies at present.
+    /// Returns the reason why no wait can break a promise at present.
     fn standing_excuse(
         &mut self,
         is_strict: bool,
-        has_further_excuses: bool,
+        excuses: Excuses,
         view: View<'_, M>,
     ) -> Option<Excuse> {
+        if self.is_scripted {
+            return Some(Excuse::Script);
+        }
         if !self.can_serve(view) && !self.health.has_had_quorum {
             return Some(Excuse::TooFewNodes);
         }
         let faults = &self.health.faults;
         if self.health.calm.is_some() {
             None
-        } else if if is_strict { faults.is_loss_high() } else { !faults.are_constant() } {
+        } else if !is_strict && !faults.are_constant() {
             Some(Excuse::RandomFault)
-        } else if !has_further_excuses {
+        } else if excuses == Excuses::Usual {
             None
         } else if self.served_count == 0 {
             Some(Excuse::Start)
@@ -56,33 +65,28 @@ impl<M: Machine> Liveness<'_, M> {
     }
 
     /// Lengthens a limit for slowness, for lost messages and for timeouts that have rightly grown.
-    fn lengthen(
-        &mut self,
-        mut limit: Span,
-        slow_limit: Option<Span>,
-        is_strict: bool,
-        view: View<'_, M>,
-    ) -> Result<Span, Excuse> {
-        if self.health.calm.is_some() {
-            return Ok(limit + view.calm_allowance());
-        }
+    fn lengthen(&mut self, terms: &mut Terms, slow_limit: Option<Span>, view: View<'_, M>) {
+        let mut limit = terms.stated;
         if let Some(slowness) = self.slow_faults.present(&self.guarantee.under_slowness) {
-            let is_mild = is_strict && slowness.is_mild_for(limit);
-            let mild_limit = is_mild.then(|| limit.times(FACTOR_FOR_MILD_FAULTS));
-            limit = slow_limit.or(mild_limit).ok_or(Excuse::Slowness)?;
+            if let Some(slow_limit) = slow_limit {
+                limit = slow_limit;
+            } else if terms.is_strict && slowness.is_mild_for(limit) {
+                limit = limit.times(FACTOR_FOR_MILD_SLOWNESS);
+            } else {
+                terms.excuse.get_or_insert(Excuse::Slowness);
+            }
         }
-        if is_strict && self.health.faults.has_small_loss() {
-            limit = limit.times(FACTOR_FOR_MILD_FAULTS);
+        if terms.excuse.is_none() && self.allowance.is_none() {
+            self.allowance = Some(self.present_allowance(view));
         }
-        let allowance = self.allowance.unwrap_or_else(|| self.present_allowance(view));
-        self.allowance = Some(allowance);
-        Ok(limit + allowance)
+        terms.limit = limit.times(self.health.faults.attempts) + self.allowance.unwrap_or_default();
     }
 
     /// Handles what a check has seen of the progress of its promise.
     pub(crate) fn on_demand(
         &mut self,
-        (promise, demand): (Promise, Demand),
+        promise: Promise,
+        demand: Demand,
         view: View<'_, M>,
         report: &mut Report,
     ) {
@@ -97,12 +101,12 @@ impl<M: Machine> Liveness<'_, M> {
             self.promises.push((promise.clone(), Stopwatch::new(self.health.changed_at())));
             self.promises.len() - 1
         });
-        let mut terms = self.terms((promise.limit, promise.has_further_excuses), None, view);
+        let mut terms = self.terms(promise.limit, promise.excuses, None, view);
         let stopwatch = &mut self.promises[index].1;
         let stood = stopwatch.stands();
         let is_due = matches!(demand, Demand::Stands | Demand::Asked);
         if is_due && stopwatch.on_demand(now, demand == Demand::Stands) > promise.limit && !stood {
-            terms.limit = terms.limit.and(Err(Excuse::RareCalls));
+            terms.excuse.get_or_insert(Excuse::RareCalls);
         }
         // Progress that ends a wait is late only if the check has said that it was due all the time.
         if is_due || stood && demand == Demand::Met {
@@ -138,7 +142,7 @@ impl<M: Machine> Liveness<'_, M> {
         let ruling = stopwatch.judge(terms, &self.health, view);
         if !matches!(ruling, Ruling::InTime) {
             let promise = promise.clone();
-            self.apply_ruling(&promise, ruling, view.now(), report);
+            self.apply_ruling(&promise, ruling, view, report);
         }
     }
 
@@ -147,35 +151,47 @@ impl<M: Machine> Liveness<'_, M> {
         &mut self,
         promise: &Promise,
         ruling: Ruling,
-        now: TrueTime,
+        view: View<'_, M>,
         report: &mut Report,
     ) {
+        let now = view.now();
         let id = promise.property.id;
         match ruling {
-            Ruling::Excused(since, excuse) if !report.excused.contains(&id) => {
-                let text = format!(
-                    "{} for longer than `{id}` allows, which is excused because {excuse}",
-                    promise.wait
-                );
-                if self.excused.iter().all(|(known, _)| *known != text) {
-                    self.excused.push((text, since));
-                }
+            Ruling::InTime | Ruling::Excused(..) => {
+                self.note_excuse(promise.property, &promise.wait, ruling)
             }
-            Ruling::InTime | Ruling::Excused(..) => {}
             Ruling::Broken { since, limit, core } => {
                 let counts = self.counts_of(promise.property);
                 counts.exercised(now);
                 counts.violated += 1;
                 let served_at = self.served_at;
                 let lapse = Lapse { since, waited: now.since(since), limit, core, served_at };
-                let failure = (promise.describe)(&lapse);
-                if core == Core::Healed && !self.is_finishing && !report.excused.contains(&id) {
+                let mut failure = (promise.describe)(&lapse);
+                // Correct nodes may refuse to work with a node that has other settings.
+                failure.is_certain = report.doubted.contains(&id)
+                    && (self.guarantee.equal_settings)(view)
+                        .iter()
+                        .any(|nodes| self.health.has_core_among(*nodes, view));
+                if core == Core::Healed && !self.is_finishing && !report.waives(&failure) {
                     self.broken = Some((promise.clone(), failure));
                     self.is_judging = false;
                 } else {
                     report.fail(failure);
                 }
             }
+        }
+    }
+
+    /// `wait` is the state of things while progress is due.
+    pub(super) fn note_excuse(&mut self, property: &'static Property, wait: &str, ruling: Ruling) {
+        let Ruling::Excused(since, excuse) = ruling else { return };
+        let id = property.id;
+        let has_proof = excuse.is_proof();
+        let link = if has_proof { "is excused" } else { "may be" };
+        let text = format!("{wait} for longer than `{id}` allows, which {link} because {excuse}");
+        // The author of a script knows that it holds the cluster up.
+        if excuse != Excuse::Script && self.excused.iter().all(|known| known.text != text) {
+            self.excused.push(ExcusedWait { property: id, since, text, has_proof });
         }
     }
 
@@ -230,7 +246,7 @@ impl<M: Machine> Liveness<'_, M> {
         for index in 0..self.promises.len() {
             let (promise, stopwatch) = &self.promises[index];
             if stopwatch.is_pressing(promise.limit) {
-                let terms = self.terms((promise.limit, promise.has_further_excuses), None, view);
+                let terms = self.terms(promise.limit, promise.excuses, None, view);
                 self.judge_promise(index, terms, view, report);
             }
         }
@@ -247,7 +263,6 @@ impl<M: Machine> Liveness<'_, M> {
 
     /// Takes the excused waits, and the reasons why the run is no pass although nothing has failed.
     pub(crate) fn take_remarks(&mut self) -> Vec<Remark> {
-        let excused = self.excused.drain(..).map(|(text, since)| Remark::Excused(since, text));
-        excused.chain(self.updates.doubt.take()).chain(self.slow_faults.doubt()).collect()
+        self.excused.drain(..).map(Remark::Excused).chain(self.updates.doubt.take()).collect()
     }
 }

@@ -14,10 +14,12 @@ const CHANGES_WITH_RECOVERY: u32 = 2;
 /// The terms under which a wait is judged at one moment.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Terms {
-    /// The limit without loss, slowness and grown timeouts. A longer wait needs an excuse.
+    /// The limit without loss, slowness and grown timeouts.
     pub(super) stated: Span,
-    /// The limit that applies, or the reason why none does.
-    pub(super) limit: Result<Span, Excuse>,
+    /// The limit with them. A longer wait needs an excuse.
+    pub(super) limit: Span,
+    /// The reason why no wait can break the promise at present.
+    pub(super) excuse: Option<Excuse>,
     /// True if only a core must be steady, and not the whole cluster.
     pub(super) is_strict: bool,
     /// True at the end of the run, after which no progress can come.
@@ -26,7 +28,7 @@ pub(super) struct Terms {
 
 pub(super) enum Ruling {
     InTime,
-    /// The wait that began at this time has outlasted its stated limit.
+    /// The wait that began at this time has outlasted its limit.
     Excused(TrueTime, Excuse),
     Broken {
         since: TrueTime,
@@ -40,8 +42,15 @@ struct Wait {
     since: TrueTime,
     asked_at: TrueTime,
     stands: bool,
-    /// The end of the part of the wait for which an excuse was named.
-    explained_until: TrueTime,
+    /// The part of the wait that no proof excuses.
+    owed: Span,
+    /// The time until which that part is summed up. It is `NEVER` while a proof applies.
+    summed_until: TrueTime,
+    /// True if the wait has been owed for longer than the stated limit.
+    is_overdue: bool,
+    /// A proof and a doubt are each named once.
+    has_named_proof: bool,
+    has_named_doubt: bool,
 }
 
 #[derive(Debug)]
@@ -56,7 +65,7 @@ pub(super) struct Stopwatch {
     wait: Option<Wait>,
     /// The last time at which the system got the whole limit again, and the reason. The end of a delay may lie in the future.
     restart: (TrueTime, Excuse),
-    /// The last time at which no limit applied, and the reason. It explains a wait better than the change that followed.
+    /// The last time at which the terms had a doubt. That explains a wait better than the change that followed.
     suspension: Option<(TrueTime, Excuse)>,
     /// The changes since the last progress.
     changes: Vec<ChangedPlace>,
@@ -112,10 +121,27 @@ impl Stopwatch {
         }
     }
 
+    /// Handles the end of what has lengthened the limit. A wait beyond the stated limit might never have ended.
+    pub(super) fn doubt_if_overdue(&mut self) -> Ruling {
+        match self.wait {
+            Some(Wait { is_overdue: true, .. }) => self.name(Excuse::LongerLimit),
+            _ => Ruling::InTime,
+        }
+    }
+
     /// Records that progress is due. Returns the time since it was last due, if that wait still lasts.
     #[inline]
     pub(super) fn on_demand(&mut self, now: TrueTime, stands: bool) -> Span {
-        let new = Wait { since: now, asked_at: now, stands, explained_until: now };
+        let new = Wait {
+            since: now,
+            asked_at: now,
+            stands,
+            owed: Span::ZERO,
+            summed_until: now,
+            is_overdue: false,
+            has_named_proof: false,
+            has_named_doubt: false,
+        };
         let wait = self.wait.get_or_insert(new);
         wait.stands |= stands;
         now.since(std::mem::replace(&mut wait.asked_at, now))
@@ -127,8 +153,17 @@ impl Stopwatch {
         self.changes.clear();
     }
 
+    pub(super) const fn is_running(&self) -> bool {
+        self.wait.is_some()
+    }
+
     pub(super) fn stands(&self) -> bool {
         self.wait.is_some_and(|wait| wait.stands)
+    }
+
+    /// Returns true if the present wait has lasted for more than half of this limit, whatever has excused it.
+    pub(super) fn is_long(&self, limit: Span, now: TrueTime) -> bool {
+        self.wait.is_some_and(|wait| now.since(wait.since) > limit.mul_div_floor(1, 2))
     }
 
     /// Returns the part of the present wait that counts against the limit.
@@ -150,37 +185,58 @@ impl Stopwatch {
         view: View<'_, M>,
     ) -> Ruling {
         let now = view.now();
-        if let Err(excuse) = terms.limit {
-            self.suspension = Some((now, excuse));
+        if let Some(excuse) = terms.excuse {
+            if !excuse.is_proof() {
+                self.suspension = Some((now, excuse));
+            }
             self.restart.0 = self.restart.0.max(now);
         }
-        let Some(wait) = self.wait else { return Ruling::InTime };
+        let Some(mut wait) = self.wait else { return Ruling::InTime };
+        let Terms { limit, .. } = terms;
         let last_moment = Span::nanos(terms.is_last.into());
-        let excuse = match terms.limit {
-            Ok(limit) if now.since(wait.since) + last_moment > limit => {
-                let since = wait.since.max(self.steady_since(terms, health));
-                match self.core(since, limit - last_moment, health, view) {
-                    Ok(core) => {
-                        // A run goes on if it does not judge the property.
-                        self.stop();
-                        return Ruling::Broken { since, limit, core };
-                    }
-                    Err(excuse) => excuse,
+        let mut excuse = terms.excuse;
+        if excuse.is_none() && now.since(wait.since) + last_moment > limit {
+            let since = wait.since.max(self.steady_since(terms, health));
+            match self.core(since, limit - last_moment, health, view) {
+                Ok(core) => {
+                    // A run goes on if it does not judge the property.
+                    self.stop();
+                    return Ruling::Broken { since, limit, core };
                 }
+                Err(reason) => excuse = Some(reason),
             }
-            Ok(_) => Excuse::LongerLimit,
-            Err(excuse) => excuse,
-        };
-        let is_overdue = now.since(wait.explained_until) > terms.stated;
-        // A suspension explains the rest of the wait that it has made overdue.
-        if is_overdue || terms.limit.is_err() && wait.explained_until > wait.since {
-            self.wait = Some(Wait { explained_until: now, ..wait });
         }
-        if !is_overdue {
-            return Ruling::InTime;
+        let has_proof =
+            terms.excuse.is_some_and(Excuse::is_proof) || excuse == Some(Excuse::TooFewNodes);
+        if !has_proof {
+            wait.owed = wait.owed + now.since(wait.summed_until);
         }
-        let suspension = self.suspension.filter(|(at, _)| *at > wait.explained_until);
-        Ruling::Excused(wait.since, suspension.map_or(excuse, |(_, excuse)| excuse))
+        wait.summed_until = if has_proof { TrueTime::NEVER } else { now };
+        wait.is_overdue = wait.owed > terms.stated;
+        self.wait = Some(wait);
+        match excuse {
+            Some(proof) if has_proof && now.since(wait.since) > terms.stated => self.name(proof),
+            Some(doubt) if !has_proof && wait.owed > limit => self.name(doubt),
+            _ => Ruling::InTime,
+        }
+    }
+
+    /// Returns the excuse for the present wait, unless one of its sort was named.
+    fn name(&mut self, mut excuse: Excuse) -> Ruling {
+        let Some(wait) = &mut self.wait else { return Ruling::InTime };
+        let mut was_named = &mut wait.has_named_proof;
+        if !excuse.is_proof() {
+            was_named = &mut wait.has_named_doubt;
+            excuse = self
+                .suspension
+                .filter(|(at, _)| *at > wait.since)
+                .map_or(excuse, |(_, doubt)| doubt);
+        }
+        if std::mem::replace(was_named, true) {
+            Ruling::InTime
+        } else {
+            Ruling::Excused(wait.since, excuse)
+        }
     }
 
     /// Returns true, once after each restart, if a lack of progress would have broken the promise by now.
@@ -191,7 +247,7 @@ impl Stopwatch {
         health: &Health<'_, M>,
         view: View<'_, M>,
     ) -> bool {
-        let Ok(limit) = terms.limit else { return false };
+        let Terms { limit, excuse: None, .. } = terms else { return false };
         let since = self.steady_since(terms, health);
         self.is_counted = view.now().since(since) > limit;
         self.is_counted && self.core(since, limit, health, view).is_ok()

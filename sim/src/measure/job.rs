@@ -1,16 +1,38 @@
-//! Sums up the work and the standstills of a job.
+//! Sums up the work and the standstills of a job, by comparing its steps with those of a quiet run.
 
 use super::readings::{Reading, RunMeasures};
 use super::table::{GOODPUT, LOST_STEPS, RECOVERY_TIME, STANDSTILLS, TOTAL_STANDSTILL};
 use super::window::Window;
-use crate::check::progress::JobChange;
+use crate::check::progress::{JobChange, JobStep};
 use crate::cluster::clock::TrueTime;
 use interregnum_core::Span;
 
+/// The lengths of the steps of a job.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct StepLengths {
+    pub(crate) count: u64,
+    total: Span,
+    longest: Span,
+}
+
+impl StepLengths {
+    fn mean(self) -> Span {
+        self.total.mul_div_floor(1, self.count.max(1))
+    }
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Job {
-    kept_work: Span,
+    /// The steps of this run, and those of the quiet one.
+    pub(super) own: StepLengths,
+    pub(super) normal: StepLengths,
+    /// False until the job reports a fact.
+    pub(super) exists: bool,
+    last_step_at: TrueTime,
+    /// True if the present step follows a rollback.
+    is_recovering: bool,
     kept_step_count: u64,
+    work_of_last_step: Span,
     lost_step_count: u64,
     rollback_count: u64,
     standstill_count: u64,
@@ -21,41 +43,60 @@ pub(super) struct Job {
 
 impl Job {
     pub(super) fn on_change(&mut self, at: TrueTime, change: JobChange, window: &mut Window) {
-        // Only the part of a step or a standstill that lies in the window counts.
-        let measured =
-            |length: Span, window: &Window| length.min(window.overlap(TrueTime::ZERO, at));
+        self.exists = true;
         match change {
-            JobChange::Step { work } => {
+            JobChange::Step(step) => {
                 window.begin(at);
-                let work = measured(work, window);
-                self.kept_work = self.kept_work + work;
-                self.kept_step_count += u64::from(work > Span::ZERO);
+                self.add_standstill(at, step, window);
+                let length = window.overlap(self.last_step_at, at);
+                if length > Span::ZERO {
+                    self.kept_step_count += 1;
+                    self.own.count += 1;
+                    self.own.total = self.own.total + length;
+                    self.own.longest = self.own.longest.max(length);
+                }
+                self.last_step_at = at;
             }
-            JobChange::PartOfStep { work } => {
-                self.kept_work = self.kept_work + measured(work, window)
+            JobChange::PartOfStep(step) => {
+                window.end_start(at);
+                self.stands_still = self.add_standstill(at, step, window);
+                if !self.stands_still {
+                    let length = window.overlap(self.last_step_at, at) - step.checkpoint;
+                    self.work_of_last_step = length.min(self.normal.mean());
+                }
             }
-            JobChange::Rollback { lost_steps, work } => {
+            JobChange::Rollback(lost_steps) => {
+                self.is_recovering = true;
                 self.rollback_count += 1;
                 self.lost_step_count += lost_steps;
                 self.kept_step_count = self.kept_step_count.saturating_sub(lost_steps);
-                self.kept_work =
-                    if self.kept_step_count == 0 { Span::ZERO } else { self.kept_work - work };
-            }
-            JobChange::Standstill { length, is_open } => {
-                if is_open {
-                    window.end_start(at);
-                }
-                let length = measured(length, window);
-                self.standstill_count += u64::from(length > Span::ZERO);
-                self.total_standstill = self.total_standstill + length;
-                self.longest_standstill = self.longest_standstill.max(length);
-                self.stands_still = is_open;
             }
         }
     }
 
+    /// Counts the excess of a step that has lasted until `at`. Returns false if that step is no standstill.
+    fn add_standstill(&mut self, at: TrueTime, step: JobStep, window: &Window) -> bool {
+        let length = window.overlap(self.last_step_at, at) - step.checkpoint;
+        let longest = self.normal.longest.mul_div_ceil(3 * step.ranks_of_node, 2);
+        let is_standstill = std::mem::take(&mut self.is_recovering) || length > longest;
+        if is_standstill {
+            let excess = length - self.normal.mean().times(step.ranks_of_node);
+            self.standstill_count += 1;
+            self.total_standstill = self.total_standstill + excess;
+            self.longest_standstill = self.longest_standstill.max(excess);
+        }
+        is_standstill
+    }
+
     pub(super) fn read(&self, measures: &mut RunMeasures, counts: &mut Vec<(&'static str, u64)>) {
-        if let Some(share) = measures.share_of(self.kept_work) {
+        if self.normal.count == 0 || !self.exists {
+            return;
+        }
+        let kept_work = self.normal.mean().times(self.kept_step_count);
+        // A fault may give the job faster nodes than it has in the quiet run.
+        let useful =
+            (kept_work + self.work_of_last_step).min(measures.length() - self.total_standstill);
+        if let Some(share) = measures.share_of(useful) {
             measures.set(Reading::new(&GOODPUT, share).open_if(self.stands_still));
         }
         let longest = self.longest_standstill.as_nanos();
@@ -70,7 +111,7 @@ impl Job {
             ("standstills", self.standstill_count),
             ("stood_still_us", total / 1_000),
             ("kept_steps", self.kept_step_count),
-            ("kept_steps_us", self.kept_work.as_nanos() / 1_000),
+            ("kept_steps_us", kept_work.as_nanos() / 1_000),
             ("rollbacks", self.rollback_count),
             ("measured_us", measures.length().as_nanos() / 1_000),
         ];

@@ -21,7 +21,7 @@ pub(super) fn roles_of(lanes: &[&RoleLane], window: &Window, shortest_open: Span
         for term in &lane.terms {
             let [node, part, ..] = processes.len().to_le_bytes();
             let unused = ProcessId { node: NodeId(node), part: NodePart(part) };
-            let process = *processes.entry(term.holder_and_detail().0).or_insert(unused);
+            let process = *processes.entry(&*term.who).or_insert(unused);
             changes.push((TrueTime(term.from_ns), (&*lane.name, RoleChange::Leads(process, None))));
             if let Some((at_ns, _)) = term.ended {
                 changes.push((TrueTime(at_ns), (&*lane.name, RoleChange::Loses(process))));
@@ -32,12 +32,14 @@ pub(super) fn roles_of(lanes: &[&RoleLane], window: &Window, shortest_open: Span
     let (measured, later) = changes.split_at(changes.partition_point(|(at, _)| *at <= end));
     let no_leases = &|_, _| None;
     let open_window = window.without_end();
-    for (at, change) in measured {
-        roles.on_change(*at, *change, no_leases, &open_window);
+    for (at, (name, change)) in measured {
+        roles.on_idle(*at, &open_window);
+        roles.on_change(*at, name, *change, no_leases, &open_window);
     }
     roles.end_window(end, no_leases, &open_window);
-    for (at, change) in later {
-        roles.on_change(*at, *change, no_leases, window);
+    for (at, (name, change)) in later {
+        roles.on_idle(*at, window);
+        roles.on_change(*at, name, *change, no_leases, window);
     }
     roles.forget_causes();
     roles

@@ -8,6 +8,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
+/// No shorter wait is an outage.
+pub const SHORTEST_OUTAGE: Span = Span::millis(100);
+
 /// The highest number of buckets.
 const MAX_BUCKETS: usize = 256;
 /// The initial length of a bucket.
@@ -82,15 +85,15 @@ impl Latency {
     }
 }
 
-/// Returns the length of the shortest outage that is reported: 100 ms, or ten mean message delays if these take longer.
+/// Returns the length from which each wait is an outage: 100 ms, or ten mean message delays if these take longer.
 #[must_use]
 pub fn shortest_outage(network: &Network) -> Span {
-    Span::millis(100).max(network.delay.mean.0.times(10))
+    SHORTEST_OUTAGE.max(network.delay.mean.0.times(10))
 }
 
-/// Returns the length of the shortest outage that is reported, which is at least ten mean disk syncs.
+/// Like [`shortest_outage`], but at least ten mean disk syncs.
 #[must_use]
-pub fn shortest_outage_in(scenario: &Scenario) -> Span {
+pub(crate) fn shortest_outage_in(scenario: &Scenario) -> Span {
     shortest_outage(&scenario.network).max(scenario.disks.sync.mean.0.times(10))
 }
 
@@ -149,8 +152,6 @@ impl LatencyBucket {
         }
     }
 }
-
-pub use crate::compat::run::latency::*;
 
 #[cfg(test)]
 mod tests {

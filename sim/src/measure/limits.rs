@@ -3,7 +3,7 @@
 use super::readings::{Reading, RunMeasures};
 use super::table::{Definition, LONGEST_OUTAGE, MEDIAN_LATENCY, P99_LATENCY, Topic};
 use crate::scenario::Ratio;
-use crate::scenario::internal::{Amount, Bound, Limit};
+use crate::scenario::{Amount, Bound, Limit};
 use crate::system::MeasureUnit;
 use interregnum_core::Span;
 
@@ -36,7 +36,7 @@ pub(crate) fn amount_of(unit: MeasureUnit, number: u64) -> Amount {
     match unit {
         MeasureUnit::Ns => Amount::Time(Span::nanos(number)),
         MeasureUnit::Ppm => Amount::Share(Ratio::ppm(u32::try_from(number).unwrap_or(u32::MAX))),
-        MeasureUnit::Count => Amount::Count(number),
+        MeasureUnit::Count | MeasureUnit::PerSecond => Amount::Count(number),
     }
 }
 
@@ -45,7 +45,7 @@ pub(crate) fn judge(limit: Limit<'_>, measures: &RunMeasures) -> LimitResult {
         return LimitResult::Untested(why_missing(limit.name, measures).to_owned());
     };
     let is_broken = limit.is_broken_by(reading.value);
-    let is_share = reading.unit == MeasureUnit::Ppm;
+    let is_share = reading.unit.is_lower_worse();
     let is_final = is_broken && limit.bound == Bound::AtMost && !is_share;
     if measures.is_cut_short && !is_final {
         return LimitResult::Untested(CUT_SHORT.to_owned());
@@ -63,6 +63,10 @@ pub(crate) fn judge(limit: Limit<'_>, measures: &RunMeasures) -> LimitResult {
     }
     if is_broken {
         return LimitResult::Broken(describe_broken(limit, reading));
+    }
+    if reading.at_worst.is_some_and(|worst| limit.is_broken_by(worst)) {
+        let reason = "the clients call too rarely to show outages, or wait for a stopped store of the test; shorten their pause, or spare that node";
+        return LimitResult::Untested(reason.to_owned());
     }
     let threshold = measures.shortest_outage_ns;
     if limit.name == LONGEST_OUTAGE.name && (1..threshold).contains(&limit.amount.number()) {
@@ -82,7 +86,7 @@ pub(crate) fn why_open(reading: &Reading, limit: u64) -> Option<&'static str> {
         return None;
     }
     Some(match Definition::named(&reading.name)?.topic {
-        Topic::Clients => "clients still waited when the calm phase began",
+        Topic::Clients | Topic::Load => "clients still waited when the calm phase began",
         Topic::Roles => "a role had no leader when the calm phase began",
         Topic::Job => "the job stood still when the calm phase began",
     })
@@ -94,12 +98,10 @@ fn why_missing(name: &str, measures: &RunMeasures) -> &'static str {
     match measure.topic {
         _ if measures.length() == Span::ZERO => "no time lay between the start and the calm phase",
         Topic::Job => "the system runs no job",
+        Topic::Load => "it needs `workload.rate`, `cluster.per_message` or a bandwidth",
         Topic::Roles => "the system reports no leaders, or not why they change",
         Topic::Clients if is_latency => {
             "no request was made and served between the start and the calm phase"
-        }
-        Topic::Clients if measures.has_rare_calls => {
-            "the clients call too rarely to show outages; shorten their pause, or add clients"
         }
         Topic::Clients => "no client made a call before the calm phase",
     }

@@ -9,6 +9,7 @@
 //! | `table` | the name, unit and meaning of each measure |
 //! | `window` | the part of a run that is measured |
 //! | `waits`, `roles`, `job` | the sums for the clients, for the leaders of roles, and for a job |
+//! | `outages` | the comparison of a long wait with the nearby requests |
 //! | `histogram` | the percentiles of latency |
 //! | `readings` | the values of one run, which all outputs read |
 //! | `limits` | the comparison of a value with its limit |
@@ -19,13 +20,15 @@ mod histogram;
 mod job;
 mod lanes;
 pub mod latency;
-pub(crate) mod limits;
-pub(crate) mod readings;
+pub mod limits;
+mod outages;
+pub mod readings;
 mod roles;
-pub(crate) mod table;
+pub mod table;
 mod waits;
 mod window;
 
+pub(crate) use job::StepLengths;
 pub(crate) use waits::{Answer, CALL_KINDS};
 
 use crate::check::progress::{Progress, RoleChange};
@@ -35,7 +38,7 @@ use crate::cluster::event::{Client, Event};
 use interregnum_core::{CallId, Machine, Span};
 use job::Job;
 use latency::Latency;
-use readings::RunMeasures;
+use readings::{Reading, RunMeasures};
 use roles::{Clocks, Roles};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -45,12 +48,10 @@ use window::Window;
 /// What the accumulator must know of a system and its scenario.
 #[derive(Debug)]
 pub(crate) struct Subject {
-    /// The shortest wait that is an outage.
+    /// A wait of this length is an outage, however slow the nearby requests are.
     pub(crate) shortest_outage: Span,
     /// The longest start that is left out of the window.
     pub(crate) longest_start: Span,
-    /// The time in which nodes that start together may replace each other as leaders.
-    pub(crate) settling: Span,
     pub(crate) has_clients: bool,
     /// True if the faults and the clients wait for [`Accumulator::on_ready`].
     pub(crate) waits_until_ready: bool,
@@ -63,7 +64,6 @@ impl Subject {
     pub(crate) const UNTIMED: Self = Self {
         shortest_outage: Span::MAX,
         longest_start: Span::ZERO,
-        settling: Span::ZERO,
         has_clients: true,
         waits_until_ready: false,
         wanted_roles: Vec::new(),
@@ -76,9 +76,18 @@ pub(crate) struct Accumulator {
     window: Window,
     waits: Waits,
     roles: Roles,
-    /// `None` until a job reports a fact.
-    job: Option<Job>,
+    job: Job,
     has_clients: bool,
+    /// `None` unless the run has a capacity or a rate.
+    pub(crate) load: Option<LoadTotals>,
+}
+
+/// What the run itself has measured under load.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LoadTotals {
+    pub(crate) longest_queue: Span,
+    /// `None` without a rate.
+    pub(crate) served_ppm: Option<u64>,
 }
 
 /// All that the accumulator has found at the end of a run.
@@ -97,11 +106,12 @@ impl Accumulator {
     pub(crate) fn new(subject: Subject) -> Self {
         let ready_at = if subject.waits_until_ready { TrueTime::NEVER } else { TrueTime::ZERO };
         Self {
-            window: Window::new(ready_at, subject.longest_start, subject.settling),
+            window: Window::new(ready_at, subject.longest_start),
             waits: Waits::new(subject.shortest_outage),
             roles: Roles::new(subject.wanted_roles, subject.shortest_outage),
-            job: None,
+            job: Job::default(),
             has_clients: subject.has_clients,
+            load: None,
         }
     }
 
@@ -113,10 +123,39 @@ impl Accumulator {
         }
     }
 
+    /// Takes the steps of the job in a quiet run. Its clients wait for whole tasks, however fast other requests are.
+    pub(crate) const fn compare_steps_with(&mut self, normal: StepLengths) {
+        self.job.normal = normal;
+        self.waits.outages.lowest_threshold = self.waits.outages.highest_threshold;
+    }
+
+    pub(crate) const fn steps(&self) -> StepLengths {
+        self.job.own
+    }
+
+    /// Confirms the winners of roles that need not prove themselves by a result. The clients of a job always wait.
+    #[inline]
+    fn confirm_idle_winners(&mut self, now: TrueTime) {
+        if !self.waits.is_any_open() || self.job.exists {
+            self.roles.on_idle(now, &self.window);
+        }
+    }
+
+    /// Records that the next request of a client has waited for it since this time.
+    pub(crate) fn on_arrival(&mut self, client: Client, at: TrueTime) {
+        self.waits.on_arrival(client, at);
+    }
+
+    /// Returns the results and the long waits up to now.
+    pub(crate) fn latency_so_far(&self, now: TrueTime) -> Latency {
+        self.waits.latency_so_far(now)
+    }
+
     /// Handles a call. `is_awaited` is false if a sound system may leave it unanswered.
     #[inline]
     pub(crate) fn on_call(&mut self, now: TrueTime, client: Client, id: CallId, is_awaited: bool) {
         if is_awaited {
+            self.confirm_idle_winners(now);
             self.waits.on_call(now, client, id, &self.window);
         } else {
             self.waits.end_wait(client, &self.window);
@@ -125,7 +164,15 @@ impl Accumulator {
 
     #[inline]
     pub(crate) fn on_answer(&mut self, now: TrueTime, client: Client, id: CallId, answer: Answer) {
-        self.waits.on_answer(now, client, id, answer, &mut self.window);
+        if answer == Answer::Serves {
+            let called_at = self.waits.last_call_of(client).unwrap_or(now);
+            self.roles.on_service(now, called_at, &self.window);
+            if !self.window.has_begun() && !self.roles.are_starting() {
+                self.window.begin(now);
+            }
+            self.waits.on_service(now, called_at, &self.window);
+        }
+        self.waits.on_answer(now, client, id, answer, &self.window);
     }
 
     /// Handles a fault, or a process that stops, pauses or resumes.
@@ -133,6 +180,12 @@ impl Accumulator {
         let now = view.now();
         let clocks: Clocks<'_> = &|deadline, node| view.passed_at(deadline, node);
         self.window.end_long_start(now);
+        self.confirm_idle_winners(now);
+        if let Event::FaultBegan { .. } | Event::FaultEnded { .. } = event
+            && !self.window.has_ended()
+        {
+            self.waits.handover = None;
+        }
         match *event {
             Event::FaultBegan { .. } | Event::FaultEnded { .. } if self.window.has_ended() => {}
             Event::FaultBegan { .. } => self.window.on_fault(now),
@@ -141,10 +194,22 @@ impl Accumulator {
                 self.roles.on_stop(now, process, clocks, &self.window);
             }
             Event::Paused { process } => {
-                self.roles.set_paused(now, (process, true), clocks, &self.window);
+                self.roles.set_state(
+                    now,
+                    process,
+                    roles::ProcessState::Paused,
+                    clocks,
+                    &self.window,
+                );
             }
             Event::Resumed { process } => {
-                self.roles.set_paused(now, (process, false), clocks, &self.window);
+                self.roles.set_state(
+                    now,
+                    process,
+                    roles::ProcessState::Running,
+                    clocks,
+                    &self.window,
+                );
             }
             _ => {}
         }
@@ -163,19 +228,25 @@ impl Accumulator {
         self.window.end_long_start(at);
         match fact {
             Progress::Role(name, change) => {
-                let is_takeover = self.roles.on_change(at, (&name, change), clocks, &self.window);
-                if is_takeover && self.job.is_none() && self.window.resume_start(at) {
-                    self.roles.forget_sums();
-                    self.waits.forget_sums();
+                self.confirm_idle_winners(at);
+                self.roles.on_change(at, &name, change, clocks, &self.window);
+                if let RoleChange::IsReleased(_) = change {
+                    self.waits.handover = Some(at..TrueTime::NEVER);
+                } else if let RoleChange::Leads(..) = change {
+                    if let Some(handover) = &mut self.waits.handover {
+                        handover.end = handover.end.min(at);
+                    }
+                    if !self.has_clients {
+                        self.window.begin(at);
+                    }
                 }
-                if !self.has_clients && matches!(change, RoleChange::Leads(..)) {
-                    self.window.begin(at);
-                }
+            }
+            Progress::HandedToOutside => {
+                self.waits.on_handed_to_outside(at, &self.window);
+                self.roles.on_service(at, at, &self.window);
             }
             Progress::Job(_) if self.window.has_ended() => {}
-            Progress::Job(change) => {
-                self.job.get_or_insert_default().on_change(at, change, &mut self.window);
-            }
+            Progress::Job(change) => self.job.on_change(at, change, &mut self.window),
         }
     }
 
@@ -204,16 +275,26 @@ impl Accumulator {
     /// Returns the results of a run that has ended at the time `now`. The `lanes` count only if no check has reported a fact.
     pub(crate) fn finish(mut self, now: TrueTime, lanes: &[&RoleLane]) -> Measured {
         let span = self.window.span();
-        if self.roles.is_empty() && self.job.is_none() {
-            self.roles = lanes::roles_of(lanes, &self.window, self.waits.shortest_outage);
+        if self.roles.is_empty() && !self.job.exists {
+            self.roles = lanes::roles_of(lanes, &self.window, self.waits.outages.highest_threshold);
         }
+        self.confirm_idle_winners(now);
         self.roles.finish(now, &self.window);
-        let mut measures = RunMeasures::new(span.clone(), self.waits.shortest_outage);
+        let mut measures = RunMeasures::new(span);
         let mut counts = Vec::new();
-        if let Some(job) = &self.job {
-            job.read(&mut measures, &mut counts);
-        }
+        self.job.read(&mut measures, &mut counts);
         self.roles.read(&mut measures, &mut counts);
+        if let Some(LoadTotals { longest_queue, served_ppm }) = self.load {
+            let length = measures.length().as_nanos();
+            let billions = u128::from(self.waits.result_count) * 1_000_000_000;
+            if let Some(rate) = (billions + u128::from(length / 2)).checked_div(length.into()) {
+                measures.set(Reading::new(&table::THROUGHPUT, rate.try_into().unwrap_or(u64::MAX)));
+            }
+            if let Some(ppm) = served_ppm {
+                measures.set(Reading::new(&table::SERVED_SHARE, ppm));
+            }
+            measures.set(Reading::new(&table::LONGEST_QUEUE, longest_queue.as_nanos()));
+        }
         let starved_count = self.waits.starved_count();
         let (latency, refusals) = self.waits.finish(now, &self.window, &mut measures);
         Measured { measures, counts, starved_count, latency, refusals }

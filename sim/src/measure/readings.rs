@@ -1,6 +1,6 @@
 //! The measures of one run as plain data.
 
-use super::latency::Outage;
+use super::latency::{Outage, SHORTEST_OUTAGE};
 use super::table::{Definition, LONGEST_OUTAGE, OUTAGES, TIME_WITH_SERVICE};
 use crate::cluster::clock::TrueTime;
 use crate::system::{Measure, MeasureUnit};
@@ -18,9 +18,9 @@ pub struct RunMeasures {
     pub from_ns: u64,
     /// The virtual time at which it ended.
     pub until_ns: u64,
-    /// The threshold of outages: a shorter wait is none.
+    /// Each wait of this length has counted as an outage. A shorter one has only if the nearby requests were fast.
     pub shortest_outage_ns: u64,
-    /// True if the clients called so rarely that outages have no values.
+    /// True if the clients called so rarely that an outage may have passed unseen, and be longer than all others.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_rare_calls: bool,
     /// True if the measures ended before the calm phase, because faults had ended all claims of the system.
@@ -49,6 +49,9 @@ pub struct Reading {
     /// worse value.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_open: bool,
+    /// The value if there was an outage whenever a fault began or ended while no client had a call open, if that is worse.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at_worst: Option<u64>,
 }
 
 impl Reading {
@@ -60,6 +63,7 @@ impl Reading {
             value,
             role: None,
             is_open: false,
+            at_worst: None,
         }
     }
 
@@ -71,23 +75,26 @@ impl Reading {
     pub(crate) fn of_system(Measure { title, unit, value }: Measure) -> Self {
         let words = title.split(|it: char| !it.is_alphanumeric()).filter(|word| !word.is_empty());
         let name = Vec::from_iter(words).join("_").to_lowercase();
-        Self { name: name.into(), title: title.into(), unit, value, role: None, is_open: false }
+        Self {
+            name: name.into(),
+            title: title.into(),
+            unit,
+            value,
+            role: None,
+            is_open: false,
+            at_worst: None,
+        }
     }
 }
 
 impl RunMeasures {
-    pub(super) fn new(window: Range<TrueTime>, shortest_outage: Span) -> Self {
-        Self {
-            from_ns: window.start.0,
-            until_ns: window.end.0,
-            shortest_outage_ns: shortest_outage.as_nanos(),
-            ..Self::default()
-        }
+    pub(super) fn new(window: Range<TrueTime>) -> Self {
+        Self { from_ns: window.start.0, until_ns: window.end.0, ..Self::default() }
     }
 
     /// Returns the length of the measured part of the run.
     #[must_use]
-    pub const fn length(&self) -> Span {
+    pub(crate) const fn length(&self) -> Span {
         Span::nanos(self.until_ns.saturating_sub(self.from_ns))
     }
 
@@ -121,34 +128,39 @@ impl RunMeasures {
         for outage in whole_run {
             let at_ns = outage.at_ns.max(self.from_ns);
             let lasted_ns = outage.until_ns().min(self.until_ns).saturating_sub(at_ns);
-            if lasted_ns >= self.shortest_outage_ns.max(1) && !self.has_rare_calls {
+            if lasted_ns >= SHORTEST_OUTAGE.as_nanos() {
                 outages.push(Outage { at_ns, lasted_ns });
             }
         }
         outages
     }
 
-    /// `may_be_in_outage` is true if a wait at the end may be an outage, even if it has not reached the threshold.
-    pub(super) fn read_outages(&mut self, whole_run: &[Outage], may_be_in_outage: bool) {
-        let outages = self.outages_among(whole_run);
-        let is_in_outage = outages.last().is_some_and(|last| last.until_ns() == self.until_ns);
-        let is_open = is_in_outage || may_be_in_outage;
-        let longest = outages.iter().map(|outage| outage.lasted_ns).max().unwrap_or(0);
-        let total = Span::nanos(outages.iter().map(|outage| outage.lasted_ns).sum());
-        self.set(Reading::new(&LONGEST_OUTAGE, longest).open_if(is_open));
-        self.set(Reading::new(&OUTAGES, outages.len() as u64).open_if(is_open && !is_in_outage));
-        if let Some(share) = self.share_of(self.length() - total) {
-            self.set(Reading::new(&TIME_WITH_SERVICE, share).open_if(is_open));
-        }
+    /// Counts only outages of this length, so that runs with different thresholds can be compared.
+    pub(crate) fn raise_threshold(&mut self, threshold_ns: u64, whole_run: &[Outage]) {
+        let Some(longest) = self.get(LONGEST_OUTAGE.name) else { return };
+        let is_open = longest.is_open;
+        let mut outages = self.outages_among(whole_run);
+        outages.retain(|outage| outage.lasted_ns >= threshold_ns);
+        self.shortest_outage_ns = threshold_ns;
+        self.read_outages(&outages, &[], is_open);
     }
 
-    /// Measures the outages again with a higher threshold, so that runs with different thresholds can be compared.
-    pub(crate) fn raise_threshold(&mut self, shortest_outage_ns: u64, whole_run: &[Outage]) {
-        if shortest_outage_ns > self.shortest_outage_ns {
-            self.shortest_outage_ns = shortest_outage_ns;
-            if let Some(longest) = self.get(LONGEST_OUTAGE.name) {
-                self.read_outages(whole_run, longest.is_open);
-            }
-        }
+    /// `is_open` is true if a wait at the end may be an outage, even if it has not reached the threshold.
+    pub(super) fn read_outages(&mut self, seen: &[Outage], unobserved: &[Outage], is_open: bool) {
+        let all = [seen, unobserved].concat();
+        let mut read = |measure, is_open, value_of: &dyn Fn(&Self, &[Outage]) -> Option<u64>| {
+            let Some(value) = value_of(self, seen) else { return };
+            let at_worst = value_of(self, &all).filter(|worst| *worst != value);
+            self.has_rare_calls |= measure == &LONGEST_OUTAGE && at_worst.is_some();
+            self.set(Reading { is_open, at_worst, ..Reading::new(measure, value) });
+        };
+        read(&LONGEST_OUTAGE, is_open, &|_, outages| {
+            Some(outages.iter().map(|outage| outage.lasted_ns).max().unwrap_or(0))
+        });
+        read(&OUTAGES, is_open, &|_, outages| Some(outages.len() as u64));
+        read(&TIME_WITH_SERVICE, is_open, &|measures, outages| {
+            let total = Span::nanos(outages.iter().map(|outage| outage.lasted_ns).sum());
+            measures.share_of(measures.length() - total)
+        });
     }
 }

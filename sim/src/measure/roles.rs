@@ -2,7 +2,11 @@
 //!
 //! Several processes may claim a role at once, because a former leader may not know yet that it was replaced. The role has a
 //! leader while one of them runs. A claim ends when its process stops, or when its lease expires.
+//!
+//! An election may have several short-lived winners. So the leader changes only when a winner has led for 100 ms, and has served
+//! a client if any waits.
 
+use super::latency::SHORTEST_OUTAGE;
 use super::readings::{Reading, RunMeasures};
 use super::table::{
     Definition, FAILOVERS, HEALTHY_FAILOVERS, LEADER_CHANGES, TIME_WITHOUT_LEADER,
@@ -15,8 +19,17 @@ use interregnum_core::{Deadline, NodeId, ProcessId, Span};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+/// A candidate that ousts a new leader within this time, and without a new fault, belongs to the same election.
+const ELECTION_TIME: Span = Span::secs(1);
+
 /// Returns the true time at which a deadline has passed on the clock of a node, if it has.
 pub(super) type Clocks<'c> = &'c dyn Fn(Deadline, NodeId) -> Option<TrueTime>;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ProcessState {
+    Running,
+    Paused,
+}
 
 #[derive(Debug, Default)]
 pub(super) struct Roles {
@@ -27,6 +40,8 @@ pub(super) struct Roles {
     /// True if the facts do not tell why a term has ended, so that failovers cannot be told from other changes.
     lacks_causes: bool,
     keeps_logs: bool,
+    /// False if no role has a winner. It saves a look at all roles after each result.
+    has_winners: bool,
 }
 
 #[derive(Debug, Default)]
@@ -35,16 +50,17 @@ struct Role {
     claims: Vec<(ProcessId, Option<Deadline>)>,
     changed_at: TrueTime,
     vacancies: Vacancies,
-    /// The same for the counts in milliseconds, which differ in two ways on which scenario files rely. They follow an open vacancy
-    /// into the calm phase. And they ignore a pause that leaves the main process of the leader's node running, because such a
-    /// pause can stand for a program that outlives its client process.
-    vacancies_in_counts: Vacancies,
     /// True if a vacancy that was no ordinary handover lasted when the window ended.
     is_open: bool,
     /// The vacancies of the whole run. `None` unless a story needs them.
     log: Option<Vec<Range<TrueTime>>>,
-    /// The process that began to lead last.
+    has_had_claim: bool,
+    /// The newest claim and its time, until it counts as a change or ends.
+    winner: Option<(ProcessId, TrueTime)>,
+    /// The process of the last claim that has counted.
     latest: Option<(ProcessId, Fate)>,
+    /// The time of the latest change that has counted, or of the first leader.
+    elected_at: TrueTime,
     change_count: u64,
     failover_count: u64,
     healthy_failover_count: u64,
@@ -67,7 +83,7 @@ struct Vacancies {
 }
 
 impl Vacancies {
-    /// Ends the present vacancy, and adds its part in the window. `is_start` is true if the role has never had a leader.
+    /// Ends the present vacancy, and adds its part in the window. `is_start` is true if no leader has counted yet.
     fn end(&mut self, at: TrueTime, is_start: bool, window: &Window) -> Option<Range<TrueTime>> {
         let since = self.since.take()?;
         let counts_from = if is_start { window.end_of_own_start(since, at) } else { since };
@@ -84,23 +100,13 @@ impl Role {
         let at = at.max(self.changed_at);
         self.changed_at = at;
         let is_start = self.latest.is_none() && !window.has_ended();
-        let mut is_led = false;
-        let mut is_led_in_counts = false;
-        for (leader, _) in &self.claims {
-            is_led |= !paused.contains(leader);
-            is_led_in_counts |= is_led || !paused.contains(&ProcessId::main(leader.node));
-        }
+        let is_led = self.claims.iter().any(|(leader, _)| !paused.contains(leader));
         if self.is_wanted && !is_led {
             self.vacancies.since.get_or_insert(at);
         } else if let Some(vacancy) = self.vacancies.end(at, is_start, window)
             && let Some(log) = &mut self.log
         {
             log.push(vacancy);
-        }
-        if !self.is_wanted || is_led_in_counts {
-            self.vacancies_in_counts.end(at, is_start, &window.without_end());
-        } else if !window.has_ended() {
-            self.vacancies_in_counts.since.get_or_insert(at);
         }
     }
 
@@ -123,6 +129,7 @@ impl Role {
     fn end_claim(&mut self, process: ProcessId) -> bool {
         let count = self.claims.len();
         self.claims.retain(|(leader, _)| *leader != process);
+        self.winner.take_if(|(winner, _)| *winner == process);
         self.claims.len() < count
     }
 
@@ -132,9 +139,21 @@ impl Role {
         }
     }
 
-    fn count_change(&mut self, leader: ProcessId, is_measured: bool) {
-        let Some((former, fate)) = self.latest.replace((leader, Fate::Runs)) else { return };
-        if former != leader && is_measured {
+    /// Counts the winner as the leader if it has won by the time `won_by`.
+    fn confirm(&mut self, won_by: TrueTime, window: &Window) {
+        let Some((leader, at)) = self.winner.take_if(|(_, at)| *at <= won_by) else { return };
+        let Some((former, fate)) = self.latest.replace((leader, Fate::Runs)) else {
+            self.elected_at = at;
+            return;
+        };
+        if fate == Fate::Runs
+            && at.since(self.elected_at) < ELECTION_TIME
+            && !window.has_fault_since(self.elected_at)
+        {
+            return;
+        }
+        self.elected_at = at;
+        if former != leader && window.contains(at) {
             self.change_count += 1;
             self.failover_count += u64::from(fate != Fate::Resigned);
             self.healthy_failover_count += u64::from(fate == Fate::Runs);
@@ -146,13 +165,8 @@ impl Roles {
     pub(super) fn new(wanted: Vec<String>, shortest_open: Span) -> Self {
         let mut roles = Self { shortest_open, ..Self::default() };
         for name in wanted {
-            let vacant = || Vacancies { since: Some(TrueTime::ZERO), ..Vacancies::default() };
-            let role = Role {
-                is_wanted: true,
-                vacancies: vacant(),
-                vacancies_in_counts: vacant(),
-                ..Role::default()
-            };
+            let vacancies = Vacancies { since: Some(TrueTime::ZERO), ..Vacancies::default() };
+            let role = Role { is_wanted: true, vacancies, ..Role::default() };
             roles.roles.insert(name, role);
         }
         roles
@@ -182,52 +196,67 @@ impl Roles {
         self.roles.is_empty()
     }
 
-    pub(super) fn has_had_leader(&self) -> bool {
-        self.roles.values().any(|role| role.latest.is_some())
+    /// Returns true if the first elections are still under way.
+    pub(super) fn are_starting(&self) -> bool {
+        self.has_had_leader() && self.roles.values().all(|role| role.latest.is_none())
     }
 
-    pub(super) fn forget_sums(&mut self) {
-        for role in self.roles.values_mut() {
-            for vacancies in [&mut role.vacancies, &mut role.vacancies_in_counts] {
-                *vacancies = Vacancies { since: vacancies.since, ..Vacancies::default() };
+    pub(super) fn has_had_leader(&self) -> bool {
+        self.roles.values().any(|role| role.has_had_claim)
+    }
+
+    /// Handles the result of a call that was made at the time `called_at`.
+    #[inline]
+    pub(super) fn on_service(&mut self, now: TrueTime, called_at: TrueTime, window: &Window) {
+        if std::mem::take(&mut self.has_winners) {
+            let won_by = called_at.min(TrueTime(now.0.saturating_sub(SHORTEST_OUTAGE.as_nanos())));
+            for role in self.roles.values_mut() {
+                role.confirm(won_by, window);
+                self.has_winners |= role.winner.is_some();
             }
-            role.change_count = 0;
-            role.failover_count = 0;
-            role.healthy_failover_count = 0;
         }
     }
 
-    /// Returns true if a term begins after one that has not ended on request.
+    /// Handles a moment at which no client waits.
+    #[inline]
+    pub(super) fn on_idle(&mut self, now: TrueTime, window: &Window) {
+        self.on_service(now, now, window);
+    }
+
     pub(super) fn on_change(
         &mut self,
         at: TrueTime,
-        (name, change): (&str, RoleChange),
+        name: &str,
+        change: RoleChange,
         clocks: Clocks<'_>,
         window: &Window,
-    ) -> bool {
+    ) {
         if !self.roles.contains_key(name) {
             let log = self.keeps_logs.then(Vec::new);
             self.roles.insert(name.to_owned(), Role { log, ..Role::default() });
         }
-        let Some(role) = self.roles.get_mut(name) else { return false };
-        let mut is_takeover = false;
+        let Some(role) = self.roles.get_mut(name) else { return };
         role.expire(at, clocks, &self.paused, window);
         match change {
             // A process may hear of a lease that is already over.
             RoleChange::Leads(leader, Some(until)) if clocks(until, leader.node).is_some() => {}
             RoleChange::Leads(leader, until) => {
+                let winner = role.winner;
                 let is_renewal = role.end_claim(leader);
                 role.claims.push((leader, until));
                 role.update(at, &self.paused, window);
+                role.has_had_claim = true;
                 if is_renewal {
                     role.set_fate(leader, Fate::Runs);
-                } else {
-                    is_takeover = role.latest.is_some_and(|(_, fate)| fate != Fate::Resigned);
-                    role.count_change(leader, window.contains(at));
                 }
+                role.winner = if is_renewal { winner } else { Some((leader, at)) };
+                self.has_winners |= !is_renewal;
             }
             RoleChange::Loses(leader) => _ = role.end_claim(leader),
-            RoleChange::Resigns(leader) => {
+            RoleChange::Resigns(leader) | RoleChange::IsReleased(leader) => {
+                if role.winner.is_some_and(|(winner, _)| winner == leader) {
+                    role.confirm(at, window);
+                }
                 if role.end_claim(leader) {
                     role.set_fate(leader, Fate::Resigned);
                 }
@@ -235,7 +264,6 @@ impl Roles {
             RoleChange::Wanted(is_wanted) => role.is_wanted = is_wanted,
         }
         role.update(at, &self.paused, window);
-        is_takeover
     }
 
     pub(super) fn on_stop(
@@ -247,6 +275,9 @@ impl Roles {
     ) {
         for role in self.roles.values_mut() {
             role.expire(now, clocks, &self.paused, window);
+            if role.latest.is_none() {
+                role.confirm(now, window);
+            }
             if let Some((latest, _)) = role.latest
                 && role.claims.iter().any(|(leader, _)| *leader == latest)
                 && (process == latest || process == ProcessId::main(latest.node))
@@ -255,13 +286,14 @@ impl Roles {
             }
             role.end_claim(process);
         }
-        self.set_paused(now, (process, false), clocks, window);
+        self.set_state(now, process, ProcessState::Running, clocks, window);
     }
 
-    pub(super) fn set_paused(
+    pub(super) fn set_state(
         &mut self,
         now: TrueTime,
-        (process, is_paused): (ProcessId, bool),
+        process: ProcessId,
+        state: ProcessState,
         clocks: Clocks<'_>,
         window: &Window,
     ) {
@@ -269,7 +301,7 @@ impl Roles {
             role.expire(now, clocks, &self.paused, window);
         }
         self.paused.retain(|other| *other != process);
-        if is_paused {
+        if state == ProcessState::Paused {
             self.paused.push(process);
         }
         for role in self.roles.values_mut() {
@@ -292,7 +324,6 @@ impl Roles {
     pub(super) fn finish(&mut self, now: TrueTime, window: &Window) {
         for role in self.roles.values_mut() {
             role.vacancies.end(now, false, window);
-            role.vacancies_in_counts.end(now, false, &window.without_end());
         }
     }
 
@@ -307,8 +338,8 @@ impl Roles {
             measures.set(Reading { role, is_open, ..Reading::new(measure, value) });
             value
         };
-        read(&TIME_WITHOUT_LEADER, |role| role.vacancies.longest.as_nanos());
-        read(&TOTAL_TIME_WITHOUT_LEADER, |role| role.vacancies.total.as_nanos());
+        let longest_ns = read(&TIME_WITHOUT_LEADER, |role| role.vacancies.longest.as_nanos());
+        let total_ns = read(&TOTAL_TIME_WITHOUT_LEADER, |role| role.vacancies.total.as_nanos());
         if !self.lacks_causes {
             read(&FAILOVERS, |role| role.failover_count);
             let healthy_count = read(&HEALTHY_FAILOVERS, |role| role.healthy_failover_count);
@@ -317,8 +348,6 @@ impl Roles {
             }
         }
         let change_count = read(&LEADER_CHANGES, |role| role.change_count);
-        let (longest_ns, _) = self.worst(|role| role.vacancies_in_counts.longest.as_nanos());
-        let (total_ns, _) = self.worst(|role| role.vacancies_in_counts.total.as_nanos());
         counts.push(("max_ms_without_leader", longest_ns / 1_000_000));
         counts.push(("ms_without_leader", total_ns / 1_000_000));
         counts.push(("leader_changes_after_start", change_count));

@@ -1,14 +1,15 @@
 //! Measures how long clients wait: each client for its result, and all clients together for any result.
 //!
 //! A client that gets no answer repeats its call, and an answer to any of these calls ends the wait. So the **latency** of a
-//! request runs from its first call to the first answer that serves a call of that wait. Several calls that a client makes at
+//! request runs from its arrival or its first call to the first answer that serves a call of that wait. Several calls that a client makes at
 //! once count as one request.
 //!
 //! An **outage** begins with the first call after the latest result of any client, and ends with the next result. So it can
 //! begin up to one pause of the clients later than its cause.
 
 use super::histogram::Histogram;
-use super::latency::{Latency, LatencyBucket, Outage};
+use super::latency::{Latency, LatencyBucket, Outage, SHORTEST_OUTAGE};
+use super::outages::Outages;
 use super::readings::{Reading, RunMeasures};
 use super::table::{LONGEST_WAIT, MEDIAN_LATENCY, P99_LATENCY};
 use super::window::Window;
@@ -16,13 +17,10 @@ use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Client, EventKind, EventKinds};
 use interregnum_core::{CallId, Span};
 use litemap::LiteMap;
+use std::ops::Range;
 
 /// The kinds of events that begin and end waits.
 pub(crate) const CALL_KINDS: EventKinds = EventKinds::of(&[EventKind::Asked, EventKind::Answered]);
-
-/// Clients call too rarely if their mean pause exceeds this many thresholds, and also this part of the mean fault.
-const RARE_IN_THRESHOLDS: u64 = 5;
-const RARE_PART_OF_FAULT: u64 = 10;
 
 /// The meaning of a reply for the wait of its client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,6 +45,8 @@ impl Answer {
 struct Request {
     first_call: CallId,
     since: TrueTime,
+    /// The time for which the request has waited for its client before that call.
+    queued: Span,
     /// True if a reply came after the latest call, so that the next call repeats none that is unanswered.
     has_reply: bool,
 }
@@ -56,13 +56,16 @@ struct ClientWait {
     request: Option<Request>,
     /// The first call since the client was last served. A refusal does not end this wait.
     unserved_since: Option<TrueTime>,
+    last_call: Option<CallId>,
     last_call_at: TrueTime,
+    /// The arrival of the request with which the client is about to begin.
+    arrived_at: Option<TrueTime>,
     was_served: bool,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Waits {
-    pub(super) shortest_outage: Span,
+    pub(super) outages: Outages,
     /// The clients that have made a call.
     clients: LiteMap<Client, ClientWait>,
     /// The first call since any client was last served.
@@ -70,10 +73,16 @@ pub(super) struct Waits {
     served_at: TrueTime,
     /// The time of the call that was served then.
     served_call_at: TrueTime,
-    /// The number and the total length of the times from a result to the next call of any client.
-    pause_count: u64,
-    total_pause: Span,
+    /// The times that could hide an outage: long ones without any open call in which a fault began or ended, and those in which
+    /// clients timed out because of a part outside the cluster.
+    unobserved: Vec<Outage>,
+    /// True if the latest service was a request that such a part did not get.
+    is_outside_down: bool,
+    /// The time from the latest release of a role to its next leader. `None` once a fault has begun or ended since.
+    pub(super) handover: Option<Range<TrueTime>>,
     latencies: Histogram,
+    /// The requests that got their result in the window.
+    pub(super) result_count: u64,
     longest_wait: Span,
     /// The longest wait of a client that has ended before the first fault.
     usual_wait: Span,
@@ -89,28 +98,44 @@ pub(super) struct Waits {
 }
 
 impl Waits {
-    pub(super) fn new(shortest_outage: Span) -> Self {
-        Self { shortest_outage, ..Self::default() }
+    pub(super) fn new(highest_threshold: Span) -> Self {
+        Self { outages: Outages::new(highest_threshold), ..Self::default() }
     }
 
-    pub(super) fn forget_sums(&mut self) {
-        self.pause_count = 0;
-        self.total_pause = Span::ZERO;
-        self.latencies = Histogram::default();
-        self.longest_wait = Span::ZERO;
-        self.usual_wait = Span::ZERO;
+    #[inline]
+    pub(super) const fn is_any_open(&self) -> bool {
+        self.unserved_since.is_some()
+    }
+
+    #[inline]
+    fn end_idle_time(&mut self, now: TrueTime, window: &Window) {
+        let length = window.overlap(self.served_at, now);
+        if length >= self.outages.lowest_threshold && window.has_change_since(self.served_at) {
+            self.unobserved.push(Outage { at_ns: self.served_at.0, lasted_ns: length.as_nanos() });
+        }
+    }
+
+    pub(super) fn on_arrival(&mut self, client: Client, at: TrueTime) {
+        let wait = self.clients.entry(client).or_default();
+        wait.arrived_at = Some(at);
+    }
+
+    pub(super) fn latency_so_far(&self, now: TrueTime) -> Latency {
+        let mut outages = self.outages.long_waits();
+        let open =
+            |since: TrueTime| Outage { at_ns: since.0, lasted_ns: now.since(since).as_nanos() };
+        outages.extend(self.unserved_since.map(open));
+        Latency { outages, ..self.whole_run.clone() }
     }
 
     pub(super) fn on_call(&mut self, now: TrueTime, client: Client, id: CallId, window: &Window) {
         if self.unserved_since.is_none() {
             self.unserved_since = Some(now);
-            if window.contains(now) {
-                self.pause_count += 1;
-                self.total_pause = self.total_pause + window.overlap(self.served_at, now);
-            }
+            self.end_idle_time(now, window);
         }
         self.has_calls_in_window |= !window.has_ended();
         let wait = self.clients.entry(client).or_default();
+        wait.last_call = Some(id);
         wait.last_call_at = now;
         wait.unserved_since.get_or_insert(now);
         match &mut wait.request {
@@ -118,7 +143,11 @@ impl Waits {
             Some(_) => {
                 self.whole_run.add(now, LatencyBucket { repeated: 1, ..LatencyBucket::default() })
             }
-            None => wait.request = Some(Request { first_call: id, since: now, has_reply: false }),
+            None => {
+                let queued = wait.arrived_at.take().map_or(Span::ZERO, |at| now.since(at));
+                wait.request =
+                    Some(Request { first_call: id, since: now, queued, has_reply: false });
+            }
         }
     }
 
@@ -127,11 +156,41 @@ impl Waits {
     pub(super) fn end_wait(&mut self, client: Client, window: &Window) {
         let Some(wait) = self.clients.get_mut(&client) else { return };
         wait.request = None;
+        wait.arrived_at = None;
         if let Some(since) = wait.unserved_since.take()
             && window.has_fault_since(TrueTime::ZERO)
         {
             self.longest_wait = self.longest_wait.max(window.overlap(since, wait.last_call_at));
         }
+    }
+
+    /// Ends the wait of all clients, because the cluster has served the call of the time `called_at`.
+    #[inline]
+    pub(super) fn on_service(&mut self, now: TrueTime, called_at: TrueTime, window: &Window) {
+        self.served_at = now;
+        self.served_call_at = called_at;
+        self.is_outside_down = false;
+        self.end_outage(now, window);
+    }
+
+    /// Handles a request that only waits for a part outside the cluster. Its client times out and tries other nodes, so the time
+    /// until the next such request says nothing about the cluster, unless a fault begins or ends in it.
+    pub(super) fn on_handed_to_outside(&mut self, now: TrueTime, window: &Window) {
+        if self.is_outside_down
+            && !window.has_change_since(self.served_at)
+            && let Some(since) = self.unserved_since.take()
+            && window.overlap(since, now) >= SHORTEST_OUTAGE
+        {
+            self.unobserved
+                .push(Outage { at_ns: since.0, lasted_ns: window.overlap(since, now).as_nanos() });
+        }
+        self.on_service(now, now, window);
+        self.is_outside_down = true;
+    }
+
+    #[inline]
+    pub(super) fn last_call_of(&self, client: Client) -> Option<TrueTime> {
+        Some(self.clients.get(&client)?.last_call_at)
     }
 
     pub(super) fn on_answer(
@@ -140,15 +199,8 @@ impl Waits {
         client: Client,
         id: CallId,
         answer: Answer,
-        window: &mut Window,
+        window: &Window,
     ) {
-        if answer == Answer::Serves {
-            let called_at = self.clients.get(&client).map_or(now, |wait| wait.last_call_at);
-            window.on_result(now, called_at);
-            self.served_at = now;
-            self.served_call_at = called_at;
-            self.end_outage(now, window);
-        }
         let Some(wait) = self.clients.get_mut(&client) else { return };
         wait.was_served |= answer.is_result();
         if answer == Answer::Serves
@@ -170,15 +222,19 @@ impl Waits {
         let one_answer = LatencyBucket { answered: 1, ..LatencyBucket::default() };
         match answer {
             Answer::Serves => {
-                let took = now.since(request.since);
+                self.outages.add_request(request.since, now.since(request.since));
+                let took = request.queued + now.since(request.since);
                 let nanos = took.as_nanos();
+                self.result_count += u64::from(window.contains(now) && !window.has_ended());
                 self.whole_run
                     .add(now, LatencyBucket { worst_ns: nanos, total_ns: nanos, ..one_answer });
                 if window.contains(request.since) && !window.has_ended() {
                     self.latencies.add(took);
                 }
             }
-            Answer::Repeats => {}
+            Answer::Repeats if wait.last_call == Some(id) => {}
+            // The answer to the latest call may still serve the request.
+            Answer::Repeats => wait.request = Some(request),
             Answer::Postpones => {
                 wait.request = Some(Request { has_reply: true, ..request });
                 self.refusals.add(now, one_answer);
@@ -189,43 +245,44 @@ impl Waits {
 
     /// Ends the wait of all clients. Its part before the window is the start-up.
     fn end_outage(&mut self, now: TrueTime, window: &Window) {
-        let Some(since) = self.unserved_since.take() else { return };
-        if now.since(since) < self.shortest_outage {
+        let Some(mut since) = self.unserved_since.take() else { return };
+        if now.since(since) < SHORTEST_OUTAGE {
             return;
         }
+        if let Some(handover) = &self.handover
+            && since <= handover.end
+            && handover.end.min(now).since(since) <= window.longest_start
+        {
+            since = handover.end.min(now);
+        }
         let start_ends_at = window.span().start.clamp(since, now);
-        let long_wait = |from: TrueTime, until: TrueTime| {
-            let length = until.since(from);
-            (length >= self.shortest_outage)
-                .then(|| Outage { at_ns: from.0, lasted_ns: length.as_nanos() })
-        };
-        self.whole_run.start_up = self.whole_run.start_up.or(long_wait(since, start_ends_at));
-        self.whole_run.outages.extend(long_wait(start_ends_at, now));
+        let wait = |from: TrueTime, until| Outage { at_ns: from.0, lasted_ns: until - from.0 };
+        if start_ends_at.since(since) >= self.outages.highest_threshold {
+            self.whole_run.start_up.get_or_insert(wait(since, start_ends_at.0));
+        }
+        if now.since(start_ends_at) >= SHORTEST_OUTAGE {
+            self.outages.add_wait(wait(start_ends_at, now.0));
+        }
     }
 
     pub(super) fn end_window(&mut self, now: TrueTime, window: &Window) {
         for since in self.clients.values().filter_map(|wait| wait.unserved_since) {
             let length = window.overlap(since, now);
             self.longest_wait = self.longest_wait.max(length);
-            self.is_wait_open |= length >= self.shortest_outage.max(self.usual_wait.times(2));
+            self.is_wait_open |=
+                length >= self.outages.highest_threshold.max(self.usual_wait.times(2));
         }
         self.may_be_in_outage =
             self.unserved_since.is_some() && window.has_fault_since(self.served_call_at);
         if self.unserved_since.is_none() {
-            self.total_pause = self.total_pause + window.overlap(self.served_at, now);
+            self.end_idle_time(now, window);
         }
     }
 
     pub(super) fn starved_count(&self) -> u64 {
-        self.clients.values().filter(|wait| !wait.was_served).count() as u64
-    }
-
-    /// Returns true if an outage could lie unseen between two calls, and would matter.
-    fn are_calls_rare(&self, window: &Window) -> bool {
-        let Some(mean_fault) = window.mean_fault_length() else { return false };
-        let mean_pause = self.total_pause.mul_div_floor(1, self.pause_count.max(1));
-        mean_pause > self.shortest_outage.times(RARE_IN_THRESHOLDS)
-            && mean_pause > mean_fault.mul_div_floor(1, RARE_PART_OF_FAULT)
+        let has_called =
+            |wait: &ClientWait| wait.last_call_at > TrueTime::ZERO || wait.unserved_since.is_some();
+        self.clients.values().filter(|wait| !wait.was_served && has_called(wait)).count() as u64
     }
 
     /// Adds the measures of the clients. Returns the waits of the whole run, and the points of the curve of refused calls.
@@ -236,18 +293,24 @@ impl Waits {
         measures: &mut RunMeasures,
     ) -> (Latency, Option<Vec<(u64, u64)>>) {
         self.end_outage(now, window);
+        self.outages.finish();
+        self.whole_run.outages = self.outages.found;
+        measures.shortest_outage_ns = self.outages.missed_threshold.as_nanos();
         for request in self.clients.values().filter_map(|wait| wait.request) {
             self.whole_run
                 .add(request.since, LatencyBucket { waiting: 1, ..LatencyBucket::default() });
         }
         if self.has_calls_in_window {
-            measures.has_rare_calls = self.are_calls_rare(window);
-            if !measures.has_rare_calls {
-                measures.read_outages(&self.whole_run.outages, self.may_be_in_outage);
-            }
+            let outages = measures.outages_among(&self.whole_run.outages);
+            let is_in_outage = outages.last().is_some_and(|it| it.until_ns() == measures.until_ns);
+            measures.read_outages(
+                &outages,
+                &self.unobserved,
+                is_in_outage || self.may_be_in_outage,
+            );
             for (measure, percent) in [(&MEDIAN_LATENCY, 50), (&P99_LATENCY, 99)] {
                 if let Some(time) = self.latencies.percentile(percent) {
-                    measures.set(Reading::new(measure, time.as_nanos()));
+                    measures.set(Reading::new(measure, time.as_nanos()).open_if(is_in_outage));
                 }
             }
             let longest = Reading::new(&LONGEST_WAIT, self.longest_wait.as_nanos());
@@ -270,12 +333,12 @@ mod tests {
     /// Takes a time, a client and a call number for each call, and also the answer for each reply.
     fn whole_run(events: &[(u64, u32, u64, Option<Answer>)]) -> (Latency, Option<Vec<(u64, u64)>>) {
         let mut waits = Waits::new(Span::MAX);
-        let mut window = Window::new(TrueTime::ZERO, Span::ZERO, Span::ZERO);
+        let window = Window::new(TrueTime::ZERO, Span::ZERO);
         for &(at_ns, client, id, answer) in events {
             match answer {
                 None => waits.on_call(TrueTime(at_ns), Client(client), CallId(id), &window),
                 Some(it) => {
-                    waits.on_answer(TrueTime(at_ns), Client(client), CallId(id), it, &mut window)
+                    waits.on_answer(TrueTime(at_ns), Client(client), CallId(id), it, &window)
                 }
             }
         }
@@ -312,6 +375,13 @@ mod tests {
         let expected =
             [nothing, repeated, repeated, nothing, served, bucket(0, 0, 0, 1), nothing, repeated];
         assert_eq!(whole_run(&events).0.buckets, expected);
+    }
+
+    #[test]
+    fn a_repeated_result_for_an_earlier_call_leaves_the_request_open() {
+        let [repeats, serves] = [Answer::Repeats, Answer::Serves].map(Some);
+        let events = [(0, 0, 1, None), (0, 0, 2, None), (50, 0, 1, repeats), (50, 0, 2, serves)];
+        assert_eq!(whole_run(&events).0.buckets, [bucket(1, 50, 1, 0)]);
     }
 
     #[test]

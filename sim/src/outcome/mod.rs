@@ -5,25 +5,48 @@
 //! | --- | --- |
 //! | [`verdict`] | judges one outcome against the expectation of the scenario |
 //! | `tally` | judges a range of seeds |
-//! | `stored_text` | writes and reads the facts that the stored format holds in texts |
+//! | `violation` | the property that failed, and why |
+//! | `identity` | the words that all failures of one kind share |
+//! | `caveat` | the reasons why a run has tested less than usual |
+//! | `migration` | reads the outcomes and traces that earlier releases have stored |
 
-#[doc(hidden)]
-pub mod stored_text;
+mod caveat;
+pub(crate) mod identity;
+pub mod migration;
 mod tally;
+mod undeployable;
 pub mod verdict;
+mod violation;
 
+pub use crate::check::cause::{Cause, EndingKind, QuotedLine};
+pub use crate::cluster::process_names::{node_number, part_number, with_node_names};
+pub use crate::record::time_line::{RowSubject, TimeLineRow};
 pub use crate::record::traced::TraceLine;
+pub use caveat::{Caveat, Untested};
+pub(crate) use undeployable::undeployable_outcome;
+pub use violation::Violation;
 
-use crate::check::{
-    Curve, Evidence, Finding, Highlight, HighlightKind, PropertyKind, ReportTable, RoleLane,
-};
-use crate::measure::latency::Latency;
-use crate::scenario::{CalmPhase, ChaosKind};
+use crate::check::Property;
+use crate::check::assertions::SOMETIMES;
+use crate::check::transactions::CycleEdge;
+use crate::check::{Curve, Finding, Highlight, HighlightKind, PropertyKind, ReportTable, RoleLane};
+use crate::measure::latency::{Latency, Outage};
+use crate::measure::readings::RunMeasures;
+use crate::scenario::CalmPhase;
 use crate::system::RandomSettings;
 use interregnum_core::{Fingerprint, Span};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeMap;
+
+/// The purpose for which a seed has replaced the usual random faults.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Focus {
+    /// The nodes are busy, and one short fault disturbs them.
+    Load,
+}
 
 /// The result and the counts of one property.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -53,6 +76,20 @@ pub struct PropertyOutcome {
     pub took_ns: Option<u64>,
     /// For liveness: the longest time that the system may take, computed from its settings.
     pub bound_ns: Option<u64>,
+}
+
+impl PropertyOutcome {
+    /// Returns true if the property was never false, but its check cannot tell whether it could have been.
+    #[must_use]
+    pub fn is_only_checked(&self) -> bool {
+        self.verdict == Finding::Held && self.formula == Property::ONLY_CHECKED
+    }
+
+    /// Returns true for an assertion that must be true in some run, and has not been true.
+    #[must_use]
+    pub fn is_unmet_sometimes(&self) -> bool {
+        self.id.starts_with(SOMETIMES) && self.exercised == 0
+    }
 }
 
 /// The number of faults of one kind: planned, begun, and with an effect.
@@ -102,47 +139,15 @@ pub enum Observed {
     Panicked(String),
 }
 
-/// A property that failed, with the evidence.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Violation {
-    /// The property's id.
-    pub invariant: String,
-    /// The property's name.
-    pub name: String,
-    /// The property's formula in words.
-    pub formula: String,
-    /// The failure in one sentence.
-    pub what: String,
-    /// The facts that contradict each other, oldest first.
-    pub evidence: Vec<Evidence>,
-    /// The virtual time of the failure.
-    pub at_ns: u64,
-    /// The number of the event at which the property failed.
-    pub event: u64,
-    /// The nodes involved.
-    pub nodes: Vec<u8>,
-    /// The faults that were in effect at the failure or ended shortly before.
-    pub faults: Vec<String>,
-    /// An assumption of the property that did not hold.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub broken: Option<String>,
-    /// True if the property is one of those that catch the planted bug.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub shows_planted: bool,
-}
-
-impl Violation {
-    /// Returns the entry for the time line.
-    pub(crate) fn highlight(&self) -> Highlight {
-        let node = self.nodes.first().copied();
-        let what = format!("{}: {}", self.invariant, self.what);
-        Highlight { at_ns: self.at_ns, node, kind: HighlightKind::Violated, what }
-    }
-}
-
 /// The complete outcome of one run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(remote = "Self")]
+#[schemars(!remote)]
 pub struct Outcome {
+    /// The revision of these fields within format 1. It is 0 for the outcomes of 0.1.6 and earlier, which are converted when
+    /// they are read.
+    #[serde(default)]
+    pub revision: u32,
     /// The seed of the run.
     #[serde(with = "as_hex")]
     #[schemars(with = "String")]
@@ -176,6 +181,9 @@ pub struct Outcome {
     pub calm: Option<CalmPhase>,
     /// The options that were chosen at random, with their names.
     pub drawn: Vec<(String, String)>,
+    /// The purpose for which the seed has replaced the usual random faults, if it has.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub focus: Option<Focus>,
     /// The first property that failed.
     pub violation: Option<Violation>,
     /// The time line: the first and the last notable events of the run.
@@ -187,13 +195,18 @@ pub struct Outcome {
     /// The times at which nodes held leases, locks or similar things, if the system has such things.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lanes: Vec<RoleLane>,
-    /// The tables that the system's checks produced, and one that stores the measures of the run.
+    /// The tables that the system's checks produced.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tables: Vec<ReportTable>,
-    /// The values that changed during the run: those of the system's checks, and then those for the time line,
-    /// whose titles begin with `time line: `.
+    /// The values of the system's checks that changed during the run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub curves: Vec<Curve>,
+    /// The rows of the time line that the highlights cannot give.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub time_line: Vec<TimeLineRow>,
+    /// The measures of the run. The history of a search, and stored runs of 0.1.5 and earlier, have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub measures: Option<RunMeasures>,
     /// The times that clients waited for answers.
     #[serde(default)]
     pub latency: Latency,
@@ -201,31 +214,41 @@ pub struct Outcome {
     pub caveats: Vec<Caveat>,
 }
 
-/// A reason why the findings of a run cover less than usual.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Caveat {
-    /// The virtual time from which the caveat applies.
-    pub at_ns: u64,
-    /// The reason.
-    pub what: String,
-    /// True if no property was judged from that time on.
-    pub ends_claims: bool,
-    /// The kinds of faults that can cause this.
-    pub kinds: Vec<ChaosKind>,
+impl Serialize for Outcome {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Self::serialize(self, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Outcome {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Self::deserialize(deserializer).map(migration::read_outcome)
+    }
 }
 
 impl Outcome {
-    /// A run with real programs has one of these two counts.
+    /// The revision of the outcomes that this version makes.
+    pub const REVISION: u32 = 1;
+    /// Precedes a pattern in the name of the count of the runs whose failure it has matched.
+    pub const KNOWN_FAILURE: &str = "known failure: ";
+    pub(crate) const SCRIPT_GAVE_UP: &str = "script_gave_up";
+    /// A run with real programs or a script has one of these two counts.
     pub(crate) const MS_UNTIL_READY: &str = "ms_until_ready";
     pub(crate) const NEVER_READY: &str = "never_ready";
 
-    /// Returns the time from which the times in the scenario count. It is zero without real programs.
+    /// Returns the time from which the times in the scenario count. It is zero without real programs or a script.
     #[must_use]
     pub fn start_of_faults(&self) -> Span {
         Span::millis(self.counts.get(Self::MS_UNTIL_READY).copied().unwrap_or(0))
     }
 
-    /// Returns true if the run has ended before all its real programs were ready.
+    /// Returns true if the run is inconclusive because its script has waited in vain, or has returned an error.
+    #[must_use]
+    pub fn has_script_given_up(&self) -> bool {
+        self.counts.contains_key(Self::SCRIPT_GAVE_UP)
+    }
+
+    /// Returns true if the run has ended before all its real programs were ready, or within its script.
     #[must_use]
     pub fn was_never_ready(&self) -> bool {
         self.counts.contains_key(Self::NEVER_READY)
@@ -235,6 +258,42 @@ impl Outcome {
     pub(crate) fn calm_began_ns(&self) -> u64 {
         let calm = self.highlights.iter().find(|highlight| highlight.kind == HighlightKind::Calm);
         calm.map_or(self.virtual_ns, |highlight| highlight.at_ns)
+    }
+
+    /// Returns true if a pattern of known failures has matched a failure of the run.
+    pub(crate) fn has_known_failure(&self) -> bool {
+        self.counts.iter().any(|(name, count)| name.starts_with(Self::KNOWN_FAILURE) && *count > 0)
+    }
+
+    /// If the run has stalled, returns the outage that lasts until its failure.
+    #[must_use]
+    pub fn last_outage(&self) -> Option<Outage> {
+        let violation = self.violation.as_ref().filter(|_| self.observed == Observed::Stalled)?;
+        let mut outages = self.latency.outages.iter().copied();
+        outages.find(|outage| (outage.at_ns..=outage.until_ns()).contains(&violation.at_ns))
+    }
+
+    /// Returns the cycle of transactions that has failed the run. It is empty for other runs.
+    #[must_use]
+    pub fn cycle_of_transactions(&self) -> &[CycleEdge] {
+        match &self.violation {
+            Some(Violation { cause: Cause::Cycle { edges }, .. }) => edges,
+            _ => &[],
+        }
+    }
+
+    /// Returns true if the run ended before the time of this fault of the file.
+    #[must_use]
+    pub fn ended_before(&self, fault: usize) -> bool {
+        self.caveats.iter().any(|caveat| {
+            matches!(caveat.untested, Some(Untested::Fault { index, is_after_end: true, .. }) if index == fault)
+        })
+    }
+
+    /// Returns the lanes of the system's own roles, without those of its lower layers.
+    #[must_use]
+    pub fn own_lanes(&self) -> Vec<&RoleLane> {
+        self.lanes.iter().filter(|lane| !lane.is_of_lower_layer).collect()
     }
 
     /// Returns the number of nodes if it was chosen at random.
@@ -252,7 +311,7 @@ impl Outcome {
 
     /// Returns true if the run failed because a machine's claims contradict the evidence.
     #[must_use]
-    pub fn is_inconsistent(&self) -> bool {
+    pub(crate) fn is_inconsistent(&self) -> bool {
         let Some(violation) = &self.violation else { return false };
         self.properties.iter().any(|property| {
             property.id == violation.invariant && property.verdict == Finding::InconsistentEvidence
@@ -305,5 +364,3 @@ pub mod as_hex {
         seed.ok_or_else(|| de::Error::custom("expected a seed such as \"0x2a\""))
     }
 }
-
-pub use crate::compat::run::outcome::*;

@@ -1,16 +1,14 @@
-//! The one rule that gives the verdict on a range of seeds, for the command and for Rust tests.
+//! The one rule that gives the verdict on a range of seeds, for all commands and for Rust tests.
 
-use super::Outcome;
-use super::verdict::{Assessment, Doubt, Judgement, Verdict, assess, expects_failure};
+use super::verdict::{Doubt, Judgement, Verdict, expects_failure};
 use crate::scenario::Scenario;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
 
 /// A range may have one run of these kinds in this many.
 const RUNS_PER_UNTESTED: u64 = 2;
-const RUNS_PER_MISSED: u64 = 4;
 const RUNS_PER_UNDECIDED: u64 = 20;
+const RUNS_PER_MISSED: u64 = 4;
 
 /// Combines the verdicts on the runs of one scenario.
 ///
@@ -28,46 +26,38 @@ pub struct VerdictTally {
     // The inconclusive runs that another seed may make up for.
     #[serde(default, skip_serializing_if = "is_zero")]
     untested: u64,
-    // Those of them that have missed something that the scenario lists, and those that a checker could not decide.
+    // Those of them that have missed a listed fault. Only the stored results of version 0.1.6 and earlier have any.
     #[serde(default, skip_serializing_if = "is_zero")]
     missed: u64,
+    // Those that a checker could not decide.
     #[serde(default, skip_serializing_if = "is_zero")]
     undecided: u64,
-    #[serde(skip)]
-    scenario: JudgedScenario,
 }
-
-/// A stored tally has no scenario, so each further inconclusive run counts against it.
-#[derive(Clone, Debug, Default)]
-struct JudgedScenario(Option<Arc<Scenario>>);
-
-/// A tally equals its stored form.
-impl PartialEq for JudgedScenario {
-    fn eq(&self, _: &Self) -> bool {
-        true
-    }
-}
-
-impl Eq for JudgedScenario {}
 
 const fn is_zero(count: &u64) -> bool {
     *count == 0
 }
 
-impl VerdictTally {
-    /// Returns a tally without runs.
-    #[must_use]
-    pub fn new(scenario: &Scenario) -> Self {
+impl Default for VerdictTally {
+    /// Returns a tally without runs, for a scenario that expects no failure.
+    fn default() -> Self {
         Self {
-            expects_failure: expects_failure(scenario),
+            expects_failure: false,
             runs: 0,
             met: false,
             worst: Verdict::Passed,
             untested: 0,
             missed: 0,
             undecided: 0,
-            scenario: JudgedScenario(Some(Arc::new(scenario.clone()))),
         }
+    }
+}
+
+impl VerdictTally {
+    /// Returns a tally without runs.
+    #[must_use]
+    pub fn new(scenario: &Scenario) -> Self {
+        Self { expects_failure: expects_failure(scenario), ..Self::default() }
     }
 
     /// Returns true if the scenario expects a failure.
@@ -76,34 +66,28 @@ impl VerdictTally {
         self.expects_failure
     }
 
+    /// Returns the number of runs that were added.
+    #[must_use]
+    pub const fn runs(&self) -> u64 {
+        self.runs
+    }
+
     /// Adds a run.
-    pub fn add(&mut self, outcome: &Outcome, judgement: &Judgement) {
-        let doubts = match &self.scenario.0 {
-            Some(scenario) if judgement.verdict == Verdict::Inconclusive => {
-                assess(scenario, outcome).doubts
-            }
-            _ => Vec::new(),
-        };
-        self.add_verdict(judgement.verdict, &doubts);
-    }
-
-    /// Like [`Self::add`], for a caller that has the kinds of the reasons.
-    #[doc(hidden)]
-    pub fn add_assessed(&mut self, assessment: &Assessment) {
-        self.add_verdict(assessment.judgement.verdict, &assessment.doubts);
-    }
-
-    fn add_verdict(&mut self, verdict: Verdict, doubts: &[Doubt]) {
+    pub fn add(&mut self, &Judgement { verdict, doubt, .. }: &Judgement) {
         self.runs += 1;
         self.met |= verdict == Verdict::Passed;
-        match doubts.iter().max().filter(|_| verdict == Verdict::Inconclusive) {
+        if verdict != Verdict::Inconclusive {
+            self.worst = self.worst.max(verdict);
+            return;
+        }
+        match doubt {
             None | Some(Doubt::Firm) => self.worst = self.worst.max(verdict),
-            // Another seed may show the failure. `verdict` checks that at least one run did.
-            Some(Doubt::LacksFailure) => {}
-            Some(worst) => {
+            // `verdict` checks that at least one run has passed.
+            Some(Doubt::LacksFailure | Doubt::Unreached) => {}
+            Some(Doubt::ByChance) => self.untested += 1,
+            Some(Doubt::Undecided) => {
                 self.untested += 1;
-                self.missed += u64::from(*worst != Doubt::ByChance);
-                self.undecided += u64::from(*worst == Doubt::Undecided);
+                self.undecided += 1;
             }
         }
     }

@@ -1,7 +1,7 @@
 //! Judges the outcome of runs against the expectation of the scenario. A run passes only if its properties were really
 //! tested.
 
-use crate::check::common::{PANIC, is_common_property};
+use crate::check::common::{LIMIT, PANIC, is_common_property};
 use crate::check::planted_bugs::DEVIATIONS;
 use crate::check::{Finding, PropertyKind};
 use crate::cluster::clock::TrueTime;
@@ -9,9 +9,8 @@ use crate::measure::latency::Outage;
 use crate::measure::limits::{self, LimitResult};
 use crate::measure::readings::RunMeasures;
 use crate::measure::table::{Definition, Topic};
-use crate::outcome::stored_text::Untested;
 use crate::outcome::{Caveat, Observed, Outcome, PropertyOutcome};
-use crate::scenario::internal::{Amount, Bound, Limit};
+use crate::scenario::{Amount, Bound, Limit};
 use crate::scenario::{
     ChaosKind, ChaosLimits, Expectation, ExpectedResult, Fault, Repetition, Scenario,
 };
@@ -22,7 +21,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 /// The reason why a run that has tested only liveness is inconclusive.
-pub const NO_INVARIANT: &str = "no invariant was exercised";
+pub(crate) const NO_INVARIANT: &str = "no invariant was exercised";
 
 /// The count that is present, and zero, if the system needs no clients.
 pub(crate) const CLIENTS: &str = "clients";
@@ -32,11 +31,6 @@ pub const CLIENTS_NEVER_SERVED: &str = "clients_never_served";
 
 /// The count of the longest wait of a single client before the calm phase. A run has it only if `expect` names it.
 pub(crate) const CLIENT_WAIT: &str = "max_ms_client_waited";
-
-/// The counts of measures that are complete although the measure is open. One is defined to end at the calm phase, and the others
-/// follow a time without a leader into that phase.
-const COUNTS_WITHOUT_OPEN_END: [&str; 3] =
-    [CLIENT_WAIT, "ms_without_leader", "max_ms_without_leader"];
 
 /// The result of comparing a run with the scenario's expectation.
 #[derive(
@@ -69,63 +63,56 @@ pub struct Judgement {
     pub verdict: Verdict,
     /// The reasons why the run did not pass, the most important first.
     pub reasons: Vec<String>,
+    /// The most serious kind of reason that makes the run inconclusive.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub doubt: Option<Doubt>,
 }
 
 /// The kind of a reason why a run is inconclusive. It decides how many such runs a range of seeds may have.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[doc(hidden)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Doubt {
-    /// The run does not show the failure that the scenario expects.
+    /// The run does not show the failure that the scenario expects. One run must.
     LacksFailure,
-    /// Chance has left something untested, such as all random faults.
+    /// The run has not reached something rare. One run must.
+    Unreached,
+    /// Chance has left something untested, such as all random faults. Half of the runs may have that.
     ByChance,
-    NoInvariant,
-    /// A listed fault or change had no effect, or no client was answered.
-    Missed,
-    /// A checker has spent its budget, so the run could hide a failure.
+    /// A checker has spent its budget, so the run could hide a failure. One run in twenty may have that.
     Undecided,
-    /// The system may be at fault, or the scenario asks for more.
+    /// The system may be at fault, or the scenario asks for more. No run may have that.
     Firm,
 }
 
-/// A judgement, with the kind of each reason that makes the run inconclusive.
-#[derive(Clone, Debug)]
-#[doc(hidden)]
-#[non_exhaustive]
-pub struct Assessment {
-    pub judgement: Judgement,
-    pub doubts: Vec<Doubt>,
+impl Doubt {
+    /// Returns the doubt for something that the scenario asks for, and that only random faults may prevent.
+    pub(super) fn unless_random(scenario: &Scenario) -> Self {
+        if has_random_faults(scenario) { Self::ByChance } else { Self::Firm }
+    }
 }
 
-#[doc(hidden)]
-impl Assessment {
-    fn add(&mut self, verdict: Verdict, reason: String) {
-        let Judgement { verdict: worst, reasons } = &mut self.judgement;
-        reasons.insert(if verdict > *worst { 0 } else { reasons.len() }, reason);
-        *worst = verdict.max(*worst);
+impl Judgement {
+    /// Returns a judgement without reasons.
+    #[must_use]
+    pub const fn of(verdict: Verdict) -> Self {
+        Self { verdict, reasons: Vec::new(), doubt: None }
     }
 
     fn fail(&mut self, reason: String) {
-        self.add(Verdict::Failed, reason);
+        self.reasons
+            .insert(if self.verdict == Verdict::Failed { self.reasons.len() } else { 0 }, reason);
+        self.verdict = Verdict::Failed;
     }
 
-    fn doubt(&mut self, doubt: Doubt, reason: String) {
-        self.doubts.push(doubt);
-        self.add(Verdict::Inconclusive, reason);
-    }
-
-    /// Drops the doubt that no invariant was exercised, for a test that need not exercise one in each run.
-    pub fn forgive_lack_of_invariants(&mut self) {
-        if self.judgement.verdict == Verdict::Inconclusive
-            && let Some(index) = self.doubts.iter().position(|doubt| *doubt == Doubt::NoInvariant)
-        {
-            self.doubts.remove(index);
-            self.judgement.reasons.remove(index);
-            if self.doubts.is_empty() {
-                self.judgement.verdict = Verdict::Passed;
-            }
-        }
+    /// Adds a reason why the run is inconclusive.
+    pub fn doubt(&mut self, doubt: Doubt, reason: String) {
+        let is_worst = self.verdict != Verdict::Failed && Some(doubt) > self.doubt;
+        self.reasons.insert(if is_worst { 0 } else { self.reasons.len() }, reason);
+        self.doubt = self.doubt.max(Some(doubt));
+        self.verdict = self.verdict.max(Verdict::Inconclusive);
     }
 }
 
@@ -133,28 +120,20 @@ impl Assessment {
 /// expects a failure, a run without that failure is inconclusive, because another seed may show it.
 #[must_use]
 pub fn judge(scenario: &Scenario, outcome: &Outcome) -> Judgement {
-    assess(scenario, outcome).judgement
-}
-
-/// Like [`judge`], with the kinds of the reasons.
-#[must_use]
-#[doc(hidden)]
-pub fn assess(scenario: &Scenario, outcome: &Outcome) -> Assessment {
     let expect = &scenario.expect;
-    let passed = Judgement { verdict: Verdict::Passed, reasons: Vec::new() };
-    let mut assessment = Assessment { judgement: passed, doubts: Vec::new() };
+    let mut judgement = Judgement::of(Verdict::Passed);
     if let Some(property) = find_unexpected_catch(expect, outcome) {
         // A test cannot know whether its planted bug harms safety or liveness.
         let expects_any = expect.observed == ExpectedResult::Violated && expect.invariant.is_none();
         if expects_any && outcome.observed == Observed::Stalled {
-            return assessment;
+            return judgement;
         }
         let reason =
             format!("{property} caught the planted bug before the expected property could");
-        assessment.doubt(Doubt::LacksFailure, reason);
-        return assessment;
+        judgement.doubt(Doubt::LacksFailure, reason);
+        return judgement;
     }
-    judge_observed(expect, outcome, &mut assessment);
+    judge_observed(expect, outcome, &mut judgement);
     let wants_inconsistency = expect.observed == ExpectedResult::InconsistentEvidence;
     for property in &outcome.properties {
         match property.verdict {
@@ -162,9 +141,9 @@ pub fn assess(scenario: &Scenario, outcome: &Outcome) -> Assessment {
                 let reason =
                     format!("{} could not be decided within the checker's limit", property.id);
                 let overload = property.undecided.as_ref().map(|overload| format!(" ({overload})"));
-                assessment.doubt(Doubt::Undecided, reason + &overload.unwrap_or_default());
+                judgement.doubt(Doubt::Undecided, reason + &overload.unwrap_or_default());
             }
-            Finding::InconsistentEvidence if !wants_inconsistency => assessment
+            Finding::InconsistentEvidence if !wants_inconsistency => judgement
                 .fail(format!("{}: the machine's claims contradict the evidence", property.id)),
             Finding::InconsistentEvidence
             | Finding::Held
@@ -176,9 +155,24 @@ pub fn assess(scenario: &Scenario, outcome: &Outcome) -> Assessment {
     // A run that ended early because it found the expected failure need not test anything else. If a scenario expects a
     // failure, a run without one is already inconclusive.
     if outcome.observed == Observed::Held && !expects_failure(scenario) {
-        judge_coverage(scenario, outcome, &mut assessment);
+        judge_coverage(scenario, outcome, &mut judgement);
     }
-    assessment
+    judgement
+}
+
+/// Returns the reason if a run breaks a limit in `expect` whose breach fails it. A count that is too low is no such breach.
+#[must_use]
+#[doc(hidden)]
+pub fn broken_limit(scenario: &Scenario, outcome: &Outcome) -> Option<String> {
+    let mut judgement = Judgement::of(Verdict::Passed);
+    judge_outages(scenario, outcome, &mut judgement);
+    judge_limits(scenario, outcome, &mut judgement);
+    let Judgement { verdict, reasons, .. } = judgement;
+    reasons.into_iter().next().filter(|_| verdict == Verdict::Failed)
+}
+
+pub(crate) fn expects_broken_limit(scenario: &Scenario) -> bool {
+    scenario.expect.invariant.as_deref() == Some(LIMIT.id)
 }
 
 pub(super) fn expects_failure(scenario: &Scenario) -> bool {
@@ -204,18 +198,19 @@ fn find_unexpected_catch<'o>(expect: &Expectation, outcome: &'o Outcome) -> Opti
 }
 
 /// Compares the kind of result and the failed property with those that the scenario expects.
-fn judge_observed(expect: &Expectation, outcome: &Outcome, assessment: &mut Assessment) {
+fn judge_observed(expect: &Expectation, outcome: &Outcome, judgement: &mut Judgement) {
     // The properties that every system must have count as the expected failure only if the scenario names them.
     let is_expected =
         |id: &str| expect.invariant.as_deref().map_or(!is_common_property(id), |named| named == id);
     match (&outcome.observed, expect.observed) {
         (Observed::Inconclusive(why), _) => {
-            let doubt = Untested::read(why).and_then(Untested::doubt);
-            assessment.doubt(doubt.unwrap_or(Doubt::Firm), why.clone());
+            let is_chance = outcome.has_known_failure() || outcome.has_script_given_up();
+            let doubt = if is_chance { Doubt::ByChance } else { Doubt::Firm };
+            judgement.doubt(doubt, why.clone());
         }
         (Observed::Panicked(_), ExpectedResult::Violated) if is_expected(PANIC.id) => {}
         (Observed::Panicked(panic), _) => {
-            assessment.fail(format!("a machine panicked: {panic}"));
+            judgement.fail(format!("a machine panicked: {panic}"));
         }
         (Observed::Held, ExpectedResult::Held) => {}
         (
@@ -230,21 +225,21 @@ fn judge_observed(expect: &Expectation, outcome: &Outcome, assessment: &mut Asse
                 None => "",
             };
             let reason = format!("everything held, although the scenario expects a failure{cause}");
-            assessment.doubt(Doubt::LacksFailure, reason);
+            judgement.doubt(Doubt::LacksFailure, reason);
         }
         (Observed::Violated, ExpectedResult::InconsistentEvidence)
             if !outcome.is_inconsistent() =>
         {
             let reason =
                 "an invariant was violated, although the scenario expects contradictory claims";
-            assessment.fail(reason.to_owned());
+            judgement.fail(reason.to_owned());
         }
         (Observed::Violated, ExpectedResult::Violated | ExpectedResult::InconsistentEvidence)
         | (Observed::Stalled, ExpectedResult::Stalled) => {
             if let Some(violation) = &outcome.violation
                 && !is_expected(&violation.invariant)
             {
-                assessment.fail(format!(
+                judgement.fail(format!(
                     "{} failed instead of the expected property",
                     violation.invariant
                 ));
@@ -255,15 +250,15 @@ fn judge_observed(expect: &Expectation, outcome: &Outcome, assessment: &mut Asse
                 || "a property failed".to_owned(),
                 |violation| format!("{} failed: {}", violation.invariant, violation.sentence()),
             );
-            assessment.fail(reason);
+            judgement.fail(reason);
         }
     }
 }
 
 /// Checks that a run in which every property held tested enough to pass.
-fn judge_coverage(scenario: &Scenario, outcome: &Outcome, assessment: &mut Assessment) {
+fn judge_coverage(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgement) {
     if let Some((doubt, reason)) = describe_lack_of_invariants(scenario, outcome) {
-        assessment.doubt(doubt, reason);
+        judgement.doubt(doubt, reason);
     }
     // If claims ended or faults excuse a failure, the scenario must name the kinds of these faults.
     let is_unexpected = |caveat: &&Caveat| {
@@ -272,7 +267,7 @@ fn judge_coverage(scenario: &Scenario, outcome: &Outcome, assessment: &mut Asses
     };
     for caveat in outcome.caveats.iter().filter(is_unexpected) {
         let reason = format!("at {} {}", TrueTime(caveat.at_ns), caveat.what);
-        assessment.doubt(Doubt::Firm, reason);
+        judgement.doubt(Doubt::Firm, reason);
     }
     let served_count = outcome.counts.get("served").copied().unwrap_or(0);
     // Faults that the system does not claim to survive may end all service. Such runs judge only safety.
@@ -280,23 +275,23 @@ fn judge_coverage(scenario: &Scenario, outcome: &Outcome, assessment: &mut Asses
         scenario.chaos.as_ref().is_some_and(|chaos| chaos.limits == ChaosLimits::Beyond);
     let needs_clients = outcome.counts.get(CLIENTS) != Some(&0);
     if served_count == 0 && needs_clients && scenario.choices.is_none() && !may_end_service {
-        assessment.doubt(Doubt::Missed, "no client was answered".to_owned());
+        judgement.doubt(Doubt::unless_random(scenario), "no client was answered".to_owned());
     }
     for unread in &outcome.unread_settings {
-        assessment.doubt(Doubt::Firm, unread.clone());
+        judgement.doubt(Doubt::Firm, unread.clone());
     }
-    for part in outcome.untested() {
-        if let Some(doubt) = part.doubt() {
-            assessment.doubt(doubt, part.to_string());
+    for caveat in &outcome.caveats {
+        if let Some(doubt) = caveat.untested.as_ref().and_then(|part| part.doubt(scenario)) {
+            judgement.doubt(doubt, caveat.what.clone());
         }
     }
     if heals_too_few(scenario, outcome) {
         let reason = "`calm` heals too few nodes or links to serve, so liveness was not tested";
-        assessment.doubt(Doubt::Firm, reason.to_owned());
+        judgement.doubt(Doubt::Firm, reason.to_owned());
     }
-    judge_outages(scenario, outcome, assessment);
-    judge_faults(scenario, outcome, assessment);
-    judge_limits(scenario, outcome, assessment);
+    judge_outages(scenario, outcome, judgement);
+    judge_faults(scenario, outcome, judgement);
+    judge_limits(scenario, outcome, judgement);
 }
 
 /// Returns true if the nodes in `calm.healed` could not serve, although the system claims liveness in this run.
@@ -328,7 +323,16 @@ fn describe_lack_of_invariants(scenario: &Scenario, outcome: &Outcome) -> Option
     };
     let mut exercised = outcome.properties.iter().filter(is_exercised).peekable();
     if exercised.peek().is_none() {
-        return Some((Doubt::NoInvariant, NO_INVARIANT.to_owned()));
+        let is_invariant = |property: &&PropertyOutcome| property.kind == PropertyKind::Invariant;
+        let doubt = match outcome.properties.iter().filter(is_invariant).map(|it| it.checked).max()
+        {
+            // A test may be about liveness alone.
+            None if !outcome.properties.is_empty() => return None,
+            // An invariant about a rare case seldom applies.
+            Some(1..) => Doubt::Unreached,
+            _ => Doubt::ByChance,
+        };
+        return Some((doubt, NO_INVARIANT.to_owned()));
     }
     exercised.all(|property| property.verdict == Finding::NotJudged).then(|| {
         let kinds: Vec<_> = scenario.beyond.iter().map(|kind| kind.name()).collect();
@@ -344,17 +348,17 @@ fn describe_lack_of_invariants(scenario: &Scenario, outcome: &Outcome) -> Option
 }
 
 /// Compares the longest outage with `expect.unserved`.
-fn judge_outages(scenario: &Scenario, outcome: &Outcome, assessment: &mut Assessment) {
+fn judge_outages(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgement) {
     let Some(limit) = scenario.expect.unserved else { return };
     if outcome.latency.unserved_ns > limit.0.as_nanos() {
         let outage = outcome.latency.unserved();
         let reason = format!(
             "no client was served for {outage}, although enough nodes could serve; expected at most {limit}"
         );
-        assessment.fail(reason);
+        judgement.fail(reason);
     } else if let Some(cause) = describe_idle_outage_limit(outcome, limit.0.as_nanos()) {
         let reason = format!("`expect.unserved` of {limit} could not be exceeded: {cause}");
-        assessment.doubt(Doubt::Firm, reason);
+        judgement.doubt(Doubt::Firm, reason);
     }
 }
 
@@ -386,7 +390,7 @@ fn describe_idle_outage_limit(outcome: &Outcome, limit_ns: u64) -> Option<String
 }
 
 /// Requires an effect of each listed fault.
-fn judge_faults(scenario: &Scenario, outcome: &Outcome, assessment: &mut Assessment) {
+fn judge_faults(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgement) {
     let causes: BTreeMap<_, _> = outcome.caveats.iter().filter_map(Caveat::idle_fault).collect();
     let targets: BTreeMap<_, _> =
         outcome.scripted.iter().map(|hit| (hit.fault, &hit.whom)).collect();
@@ -396,35 +400,37 @@ fn judge_faults(scenario: &Scenario, outcome: &Outcome, assessment: &mut Assessm
         let targets = targets.map_or(String::new(), |targets| format!(" ({targets})"));
         let cause = causes.get(index).map_or(String::new(), |cause| format!(": {cause}"));
         let reason = format!("fault {index}: {kind}{targets} had no effect{cause}");
-        assessment.doubt(Doubt::Missed, reason);
+        let is_random = scenario.faults.get(*index).is_some_and(comes_at_random);
+        let doubt = if is_random { Doubt::Unreached } else { Doubt::unless_random(scenario) };
+        judgement.doubt(doubt, reason);
     }
 }
 
 /// Compares the measures and counts of a run with the limits of its scenario.
-fn judge_limits(scenario: &Scenario, outcome: &Outcome, assessment: &mut Assessment) {
+fn judge_limits(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgement) {
     let limits = scenario.expect.limits();
     if limits.is_empty() {
         return;
     }
-    let measures = outcome.measures().unwrap_or_default();
+    let measures = outcome.measures.clone().unwrap_or_default();
     for limit in limits {
         let is_count = matches!(limit.amount, Amount::Count(_))
             && (outcome.counts.contains_key(limit.name)
                 || Definition::of_count(limit.name).is_some());
         let is_measure = limits::is_on_measure(limit) || measures.get(limit.name).is_some();
         if is_count || !is_measure {
-            judge_count(scenario, limit, (outcome, &measures), assessment);
+            judge_count(scenario, limit, outcome, &measures, judgement);
             continue;
         }
         match limits::judge(limit, &measures) {
             LimitResult::Kept => {}
-            LimitResult::Broken(reason) => assessment.fail(reason),
+            LimitResult::Broken(reason) => judgement.fail(reason),
             LimitResult::Open(reason) => {
-                doubt_open(scenario, limit, reason, assessment);
+                doubt_open(scenario, limit, reason, judgement);
             }
             LimitResult::Untested(reason) => {
                 let reason = format!("the limit on `{}` was not tested: {reason}", limit.name);
-                assessment.doubt(Doubt::Firm, reason);
+                judgement.doubt(Doubt::Firm, reason);
             }
         }
     }
@@ -434,19 +440,22 @@ fn judge_limits(scenario: &Scenario, outcome: &Outcome, assessment: &mut Assessm
 fn judge_count(
     scenario: &Scenario,
     limit: Limit<'_>,
-    (outcome, measures): (&Outcome, &RunMeasures),
-    assessment: &mut Assessment,
+    outcome: &Outcome,
+    measures: &RunMeasures,
+    judgement: &mut Judgement,
 ) {
     let Limit { bound, name, amount } = limit;
     let count = count_of(outcome, name);
     match (bound, limit.is_broken_by(count)) {
+        // The author has written the minimum for the usual random faults.
+        (Bound::AtLeast, true) if outcome.focus.is_some() => {}
         (Bound::AtLeast, true) => {
             let reason = format!("too few `{name}`: {count}, expected at least {amount}");
-            assessment.doubt(Doubt::Firm, reason);
+            judgement.doubt(Doubt::Firm, reason);
         }
         (Bound::AtMost, true) => {
             let reason = format!("too many `{name}`: {count}, expected at most {amount}");
-            assessment.fail(reason);
+            judgement.fail(reason);
         }
         (Bound::AtLeast, false) => {}
         (Bound::AtMost, false) => {
@@ -460,24 +469,35 @@ fn judge_count(
                 false => describe_idle_limit(outcome, name, amount.number()),
             };
             if let Some(reason) = why_idle {
-                assessment.doubt(Doubt::Firm, Untested::Limit { count: name, reason }.to_string());
-            } else if !COUNTS_WITHOUT_OPEN_END.contains(&name)
+                judgement.doubt(
+                    Doubt::Firm,
+                    format!("the limit on `{name}` could not be exceeded: {reason}"),
+                );
+            } else if name != CLIENT_WAIT
                 && let Some(reason) = reading.and_then(|it| limits::why_open(it, amount.number()))
             {
-                doubt_open(scenario, limit, reason, assessment);
+                doubt_open(scenario, limit, reason, judgement);
             }
         }
     }
 }
 
+/// Returns true if the scenario draws faults, or lists those that a seed has drawn, as a reduced scenario does.
+pub(super) fn has_random_faults(scenario: &Scenario) -> bool {
+    scenario.chaos.is_some() || scenario.faults.iter().any(|fault| fault.dice.is_some())
+}
+
+const fn comes_at_random(fault: &Fault) -> bool {
+    matches!(fault.every, Some(Repetition::Mean(_)))
+}
+
 /// Reports a limit that was still open when the measures ended. If faults come at random times, that is a matter of chance.
-fn doubt_open(scenario: &Scenario, limit: Limit<'_>, state: &str, assessment: &mut Assessment) {
+fn doubt_open(scenario: &Scenario, limit: Limit<'_>, state: &str, judgement: &mut Judgement) {
     let reason = format!("the limit on `{}` is still open, because {state}", limit.name);
-    let is_random = |every: &Repetition| matches!(every, Repetition::Mean(_));
-    if scenario.chaos.is_some() || scenario.repetitions().values().any(is_random) {
-        assessment.doubt(Doubt::ByChance, Untested::Check { reason: &reason }.to_string());
+    if scenario.chaos.is_some() || scenario.faults.iter().any(comes_at_random) {
+        judgement.doubt(Doubt::ByChance, Caveat::tested_too_little(&reason).what);
     } else {
-        assessment.doubt(Doubt::Firm, format!("{reason}; make `duration` longer"));
+        judgement.doubt(Doubt::Firm, format!("{reason}; make `duration` longer"));
     }
 }
 
@@ -511,7 +531,7 @@ fn describe_idle_limit(outcome: &Outcome, name: &str, limit: u64) -> Option<&'st
 pub(crate) fn may_exceed_claims(scenario: &Scenario, kinds: &[ChaosKind]) -> bool {
     let has_one = |declared: &[ChaosKind]| declared.iter().any(|kind| kinds.contains(kind));
     let chaos = scenario.chaos.as_ref().filter(|chaos| chaos.limits == ChaosLimits::Beyond);
-    let random_kinds = chaos.map(|chaos| chaos.kinds.as_deref().unwrap_or(ChaosKind::ALL));
+    let random_kinds = chaos.map(|chaos| chaos.kinds.as_deref().unwrap_or(ChaosKind::GENERAL));
     has_one(&scenario.beyond) || random_kinds.is_some_and(has_one)
 }
 
@@ -526,4 +546,3 @@ fn count_of(outcome: &Outcome, name: &str) -> u64 {
 }
 
 pub use super::tally::VerdictTally;
-pub use crate::compat::run::verdict::*;

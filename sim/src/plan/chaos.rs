@@ -16,9 +16,7 @@ use super::{
     FaultList, commands, deaf_leader, episodes, hung_disks, spared_clients, time_until_calm,
 };
 use crate::cluster::rng::{RandomSource, SeededRng};
-use crate::scenario::{
-    Chaos, ChaosKind, ChaosLimits, Duration, MemberChange, NamedKind, Ratio, SeamTrigger,
-};
+use crate::scenario::{Chaos, ChaosKind, ChaosLimits, Duration, MemberChange, Ratio, SeamTrigger};
 use crate::system::configured::ConfiguredSystem;
 use crate::system::plan_odds as odds;
 use interregnum_core::Span;
@@ -64,7 +62,7 @@ pub(super) fn random_faults(
     let suits_episodes = chaos.limits == ChaosLimits::Tolerated && cluster.suits_episodes();
     let mut composer = None;
     if cluster.odds.composes_episodes {
-        composer = Some(Composer::new(cluster, SeededRng::new(seed, RandomSource::COMPOSED)));
+        composer = Some(Composer::new(cluster, SeededRng::new(seed, RandomSource::Composed)));
     }
     let mut spread = Spread::of(seed);
     let style = Style::choose(cluster, suits_episodes, &mut spread, &mut plan_rng);
@@ -79,14 +77,14 @@ pub(super) fn random_faults(
         generated.options.push(("composed episodes".to_owned(), description));
     } else {
         let is_dense = style == Style::Dense;
-        generated.add_written_faults(chaos, cluster, is_dense, (seed, spread), &mut plan_rng);
+        generated.add_written_faults(chaos, cluster, is_dense, seed, spread, &mut plan_rng);
     }
-    let service_rng = SeededRng::new(seed, RandomSource::NAMED_FAULTS);
+    let service_rng = SeededRng::new(seed, RandomSource::NamedFaults);
     generated.faults.extend(episodes::services::random_faults(cluster, service_rng));
     if !is_composed && cluster.allows(ChaosKind::HungDisk) && plan_rng.chance(odds::HUNG_DISKS) {
         generated.add_hung_disks(cluster, seed);
     }
-    let mut rests_rng = SeededRng::new(seed, RandomSource::RESTS);
+    let mut rests_rng = SeededRng::new(seed, RandomSource::Rests);
     let rests = choose_rests(cluster, style, &mut rests_rng);
     if rests == Rests::AlmostAlone {
         generated.faults.retain(|_| rests_rng.chance(odds::FAULTS_BESIDE_RESTS));
@@ -101,36 +99,37 @@ pub(super) fn random_faults(
     if cluster.may_spare_clients && !is_composed {
         generated.spare_clients(cluster, seed);
     }
-    if cluster.has_passive_clients && cluster.allows_named(NamedKind::ReadsOnly) {
-        let rng = SeededRng::new(seed, RandomSource::READING_CLIENTS);
+    if cluster.has_passive_clients && cluster.allows(ChaosKind::ReadsOnly) {
+        let rng = SeededRng::new(seed, RandomSource::ReadingClients);
         generated.faults.extend(episodes::clients::random_faults(cluster, rng));
     }
     if cluster.random_changes > 0 {
         generated.add_changes(chaos, cluster, plan_rng);
     }
-    // A system need not tolerate the carrier of a kind that was requested by its name.
+    // A special kind counts as the general one with which it was drawn, unless it was requested.
     let ordinary = generated.faults.iter().filter(|fault| !cluster.is_requested(fault));
     let kinds = ordinary.filter_map(|fault| fault.chaos_kind());
+    let kinds = kinds.map(|kind| kind.drawn_with().unwrap_or(kind));
     generated
         .untolerated_kinds
         .extend(kinds.filter(|kind| is_untolerated(*kind, chaos.limits, &cluster.tolerance)));
     if cluster.odds.warm_up_ppm > 0 && (cluster.has_calls || !cluster.commands.is_empty()) {
         generated.add_warm_up(cluster, seed);
     }
-    if cluster.allows_named(NamedKind::Command) {
-        let rng = SeededRng::new(seed, RandomSource::COMMANDS);
+    if cluster.allows(ChaosKind::Command) {
+        let rng = SeededRng::new(seed, RandomSource::Commands);
         generated.faults.extend(commands::random_starts(cluster, rng));
     }
     generated.faults.sort_by_key(|fault| fault.at);
     let may_end_faults = generated.changes.is_empty() && generated.untolerated_kinds.is_empty();
     generated.add_periods(&Periods { system, chaos, cluster, seed, may_end_faults });
     if generated.added_time.is_none() && generated.changes.is_empty() {
-        let rng = SeededRng::new(seed, RandomSource::DEAF_LEADER);
+        let rng = SeededRng::new(seed, RandomSource::DeafLeader);
         let calm_at = time_until_calm(system.scenario());
         generated.faults.extend(deaf_leader::random_fault(cluster, calm_at, rng));
     }
     generated.limit_stopped_nodes(chaos, cluster);
-    generated.list_named_kinds(cluster);
+    generated.list_special_kinds(cluster);
     generated
 }
 
@@ -182,7 +181,8 @@ impl RandomFaults {
         chaos: &Chaos,
         cluster: &ClusterInfo<'_>,
         is_dense: bool,
-        (seed, spread): (u64, Spread),
+        seed: u64,
+        spread: Spread,
         rng: &mut SeededRng,
     ) {
         let kinds_on = choose_kinds(cluster, is_dense, rng);
@@ -199,7 +199,7 @@ impl RandomFaults {
             self.options.push(("episodes".to_owned(), description));
             self.faults.extend(faults);
         }
-        let file_rng = SeededRng::new(seed, RandomSource::FILE_FAULTS);
+        let file_rng = SeededRng::new(seed, RandomSource::FileFaults);
         let aimed_at_files = episodes::files::random_faults(cluster, file_rng);
         let may_be_alone = cluster.node_count == 1 || cluster.suits_episodes();
         if may_be_alone && !aimed_at_files.is_empty() && rng.chance(odds::ONLY_FAULTS_AT_FILES) {
@@ -237,7 +237,7 @@ impl RandomFaults {
     }
 
     fn spare_clients(&mut self, cluster: &ClusterInfo<'_>, seed: u64) {
-        let mut rng = SeededRng::new(seed, RandomSource::SPARED_CLIENTS);
+        let mut rng = SeededRng::new(seed, RandomSource::SparedClients);
         let share = if cluster.servers.len() > 1 {
             odds::SPARED_CLIENTS
         } else {
@@ -251,7 +251,7 @@ impl RandomFaults {
 
     /// Delays the faults of most runs.
     fn add_warm_up(&mut self, cluster: &ClusterInfo<'_>, seed: u64) {
-        let mut rng = SeededRng::new(seed, RandomSource::WARM_UP);
+        let mut rng = SeededRng::new(seed, RandomSource::WarmUp);
         let length = cluster.chaos_length;
         let skipped_share = Ratio::ppm(1_000_000 - cluster.odds.warm_up_ppm);
         if rng.chance(skipped_share) && !cluster.needs_warm_up {
@@ -273,9 +273,9 @@ impl RandomFaults {
         });
     }
 
-    fn list_named_kinds(&mut self, cluster: &ClusterInfo<'_>) {
+    fn list_special_kinds(&mut self, cluster: &ClusterInfo<'_>) {
         for &kind in &cluster.requested_kinds {
-            let count = self.faults.iter().filter(|fault| fault.named_kind() == Some(kind)).count();
+            let count = self.faults.iter().filter(|fault| fault.is(kind)).count();
             let extent = match count {
                 0 => "off".to_owned(),
                 1 => "1 fault".to_owned(),

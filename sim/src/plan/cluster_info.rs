@@ -4,8 +4,8 @@ use super::damage_budget::DamageBudget;
 use crate::cluster::rng::SeededRng;
 use crate::plan::survey::{ProgramEvent, Survey};
 use crate::scenario::{
-    AnyKind, Chaos, ChaosKind, ChaosLimits, ChaosSettings, Fault, Members, MessageFilter, Mistake,
-    NamedKind, START_SEAM, SeamTrigger, Target, seams_with,
+    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Fault, Members, MessageFilter, Mistake,
+    START_SEAM, SeamTrigger, Target, seams_with,
 };
 use crate::system::configured::ConfiguredSystem;
 use crate::system::plan_odds::PlanOdds;
@@ -30,7 +30,7 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) client_count: u32,
     /// True if the clients obey the fault `reads_only`.
     pub(super) has_passive_clients: bool,
-    /// The kinds of faults to choose from.
+    /// The general kinds of faults to choose from.
     pub(super) kinds: Vec<ChaosKind>,
     /// The time during which faults begin.
     pub(super) chaos_length: Span,
@@ -44,9 +44,9 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) has_old_replies: bool,
     /// The classes of the faults of the store and of other services.
     pub(super) service_faults: Vec<&'static str>,
-    /// The named kinds that `chaos.kinds` lists, and those that the system asks for apart from a carrier.
-    pub(super) requested_kinds: Vec<NamedKind>,
-    /// True if only the requested named kinds are drawn, and none together with its carrier.
+    /// The special kinds that `chaos.kinds` lists, and those that the system asks for.
+    pub(super) requested_kinds: Vec<ChaosKind>,
+    /// True if only the requested special kinds are drawn, and none because of [`ChaosKind::drawn_with`].
     pub(super) has_exact_kinds: bool,
     /// The nodes that run real programs, without those of clients and of commands.
     pub(super) servers: NodeSet,
@@ -79,7 +79,8 @@ impl<'s> ClusterInfo<'s> {
     pub(super) fn new(
         system: &'s dyn ConfiguredSystem,
         chaos: &Chaos,
-        (node_count, client_count): (u8, u32),
+        node_count: u8,
+        client_count: u32,
         tolerance: Tolerance,
         damage_budget: &DamageBudget,
     ) -> Self {
@@ -90,8 +91,12 @@ impl<'s> ClusterInfo<'s> {
             ChaosLimits::Tolerated => damage_budget.expendable_nodes(),
         };
         let is_allowed = |kind: &ChaosKind| {
-            chaos.kinds.as_ref().is_none_or(|kinds| kinds.contains(kind))
-                && (chaos.limits == ChaosLimits::Beyond || tolerance.kinds.contains(kind))
+            let is_beyond = chaos.limits == ChaosLimits::Beyond;
+            match &chaos.kinds {
+                Some(kinds) => kinds.contains(kind) && (is_beyond || tolerance.covers(*kind)),
+                // Without sizes of messages, a low bandwidth is only one more delay.
+                None => tolerance.kinds.contains(kind) || is_beyond && *kind != ChaosKind::Throttle,
+            }
         };
         let round_trip = scenario.network.delay.mean.0.times(2) + scenario.disks.sync.mean.0;
         let members = if system.has_membership() { scenario.members() } else { Members::default() };
@@ -103,15 +108,19 @@ impl<'s> ClusterInfo<'s> {
         // A user's test promises service under slowness only if it asks for these periods, so it needs no drawn settings.
         let may_be_slow = chaos.limits == ChaosLimits::Tolerated
             && (has_periods || can_insert && system.service().is_none());
-        let kinds = system.node_kinds();
+        let kinds = system.description().node_kinds;
         let classes = system.classes();
-        let (service_faults, mut default_kinds) = split_classes(system.service_faults());
+        let (service_faults, mut default_kinds) =
+            split_classes(system.description().service_faults);
         let has_requested_faults = kinds.iter().any(|kind| kind.has_requested_faults);
         if has_requested_faults && chaos.kinds.is_none() && !is_allowed(&ChaosKind::Loss) {
-            default_kinds.extend(service_faults.iter().copied().filter_map(NamedKind::of_name));
+            default_kinds.extend(service_faults.iter().copied().filter_map(special_kind_of));
         }
-        let mut requested_kinds = scenario.named_random_kinds();
-        let has_exact_kinds = scenario.has_exact_kinds() || !requested_kinds.is_empty();
+        if chaos.kinds.is_none() {
+            default_kinds.extend(tolerance.kinds.iter().filter(|kind| kind.is_special()));
+        }
+        let mut requested_kinds = chaos.special_kinds();
+        let has_exact_kinds = chaos.exact || !requested_kinds.is_empty();
         requested_kinds.sort_unstable();
         requested_kinds.dedup();
         let profile = system.profile();
@@ -123,23 +132,21 @@ impl<'s> ClusterInfo<'s> {
             }
         }
         // A rest is the pause of one thread.
-        if profile.own_kinds.contains(&NamedKind::ThreadRests)
+        if profile.own_kinds.contains(&ChaosKind::ThreadRests)
             && is_allowed(&ChaosKind::Pause)
-            && !scenario.has_exact_kinds()
-            && !requested_kinds.contains(&NamedKind::ThreadRests)
+            && !chaos.exact
+            && !requested_kinds.contains(&ChaosKind::ThreadRests)
         {
-            requested_kinds.push(NamedKind::ThreadRests);
+            requested_kinds.push(ChaosKind::ThreadRests);
         }
-        let commands = Vec::from_iter(system.commands().iter().map(|command| command.name));
+        let commands =
+            Vec::from_iter(system.programs().commands.iter().map(|command| command.name));
         // Commands are the load of a test, so only an exact list leaves them out.
-        if !commands.is_empty()
-            && !scenario.has_exact_kinds()
-            && !requested_kinds.contains(&NamedKind::Command)
-        {
-            requested_kinds.push(NamedKind::Command);
+        if !commands.is_empty() && !chaos.exact && !requested_kinds.contains(&ChaosKind::Command) {
+            requested_kinds.push(ChaosKind::Command);
         }
         let is_of_messages = |it: &&str| {
-            ![MessageFilter::OLD_REPLIES, NamedKind::ReadsOnly.class()].contains(it)
+            ![MessageFilter::OLD_REPLIES, ChaosKind::ReadsOnly.class()].contains(it)
                 && !service_faults.contains(it)
                 && independent_kind(it).is_none()
         };
@@ -150,13 +157,13 @@ impl<'s> ClusterInfo<'s> {
         let clients =
             kinds.iter().filter(|it| it.is_client).flat_map(|it| it.nodes.iter()).collect();
         let member_count = scenario.cluster.nodes.saturating_sub(members.unused_spares());
-        let mut programs = system.program_nodes();
+        let mut programs = system.programs().nodes;
         let mut roles = Vec::from_iter(roles.iter().copied().filter(is_role));
         if profile.imitates_servers {
             programs = NodeSet::first(member_count);
             roles.truncate(1);
         }
-        let mut servers = programs.difference(clients).difference(NodeKind::services(&kinds));
+        let mut servers = programs.difference(clients).difference(NodeKind::services(kinds));
         for kind in kinds.iter().filter(|kind| kind.is_spared_from_all()) {
             // Faults that aim at these would be wasted.
             if servers != kind.nodes {
@@ -170,15 +177,15 @@ impl<'s> ClusterInfo<'s> {
         }
         Self {
             node_count,
-            member_count: NodeKind::services(&kinds).iter().next().map_or(member_count, |it| it.0),
-            node_kinds: without_services(&kinds, member_count),
+            member_count: NodeKind::services(kinds).iter().next().map_or(member_count, |it| it.0),
+            node_kinds: without_services(kinds, member_count),
             has_shared_disks: node_count > scenario.cluster.nodes,
             has_calls: client_count > 0,
             client_count: if names_clients { client_count } else { 0 },
             has_passive_clients: client_count > 0
-                && classes.contains(&NamedKind::ReadsOnly.class())
+                && classes.contains(&ChaosKind::ReadsOnly.class())
                 && system.can_stop_writing(),
-            kinds: ChaosKind::ALL.iter().copied().filter(is_allowed).collect(),
+            kinds: ChaosKind::GENERAL.iter().copied().filter(is_allowed).collect(),
             chaos_length: chaos.lasts.0,
             round_trip: round_trip.max(Span::micros(100)),
             survey: Survey::EMPTY,
@@ -192,18 +199,20 @@ impl<'s> ClusterInfo<'s> {
             has_only_programs: programs.len() >= scenario.cluster.nodes.into(),
             odds,
             commands,
-            may_spare_clients: system.may_spare_clients(),
-            needs_warm_up: system.needs_warm_up(),
+            may_spare_clients: system.programs().may_spare_clients,
+            needs_warm_up: system.programs().needs_warm_up,
             has_old_replies: classes.contains(&MessageFilter::OLD_REPLIES),
-            parts: Some(system.parts()).filter(|parts| parts.len() > 1).unwrap_or_default(),
-            seams: seams_with(system.seams()).into_iter().filter(is_frequent).collect(),
+            parts: Some(system.description().parts)
+                .filter(|parts| parts.len() > 1)
+                .unwrap_or_default(),
+            seams: seams_with(system.description().seams).into_iter().filter(is_frequent).collect(),
             tolerance,
             expendable_nodes,
             has_periods,
             may_be_slow,
             may_be_sick: may_be_slow && odds.has_general_episodes,
             random_changes: members.random,
-            named_kinds: kinds.clone(),
+            named_kinds: kinds.to_vec(),
         }
     }
 
@@ -235,7 +244,7 @@ impl<'s> ClusterInfo<'s> {
     }
 
     pub(super) fn has_rests(&self) -> bool {
-        self.allows_named(NamedKind::ThreadRests)
+        self.allows(ChaosKind::ThreadRests)
     }
 
     /// Returns the nodes of client programs, or else the simulated clients.
@@ -266,60 +275,48 @@ impl<'s> ClusterInfo<'s> {
     pub(super) fn may_hit(&self, role: &'static str, kind: ChaosKind) -> bool {
         let is_exposed = |holders: &NodeKind| {
             holders.nodes.difference(self.servers).is_empty()
-                && !holders.spared_from.contains(&kind.into())
+                && !holders.spared_from.contains(&kind)
         };
         self.allows(kind) && self.kind_with_role(role).is_none_or(is_exposed)
     }
 
     pub(super) fn allows(&self, kind: ChaosKind) -> bool {
+        let is_implied = |general| !self.has_exact_kinds && self.kinds.contains(&general);
         self.kinds.contains(&kind)
-    }
-
-    pub(super) fn allows_named(&self, kind: NamedKind) -> bool {
-        if kind.belongs_to_carrier() && !self.has_exact_kinds && self.allows(kind.carrier()) {
-            return true;
-        }
-        self.requested_kinds.contains(&kind)
+            || self.requested_kinds.contains(&kind)
+            || kind.drawn_with().is_some_and(is_implied)
     }
 
     pub(super) fn allows_fault(&self, fault: &Fault) -> bool {
-        match fault.named_kind() {
-            Some(kind) => self.allows_named(kind),
-            None => fault.chaos_kind().is_some_and(|kind| self.allows(kind)),
-        }
+        fault.chaos_kind().is_some_and(|kind| self.allows(kind))
     }
 
     pub(super) fn is_requested(&self, fault: &Fault) -> bool {
-        fault.named_kind().is_some_and(|kind| self.requested_kinds.contains(&kind))
+        fault.chaos_kind().is_some_and(|kind| self.requested_kinds.contains(&kind))
     }
 }
 
 /// Returns a warning for each kind in `chaos.kinds` that no seed can put to use.
 pub(crate) fn unusable_kinds(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
-    use ChaosKind::{BlankDisk, Crash, PowerLoss, TornWrite};
+    use ChaosKind::{BlankDisk, Crash, NewAddress, PowerLoss, SignalTerm, TornWrite, UnknownName};
     let scenario = system.scenario();
-    let (Some(chaos), Some(kinds)) = (&scenario.chaos, scenario.random_kinds()) else {
+    let Some(chaos @ Chaos { kinds: Some(kinds), .. }) = &scenario.chaos else {
         return Vec::new();
     };
     let tolerance = system.common_tolerance();
     let is_tolerated = |kind: ChaosKind| {
-        tolerance.kinds.contains(&kind) && (kind != BlankDisk || tolerance.damaged_copies > 0)
+        tolerance.covers(kind) && (kind != BlankDisk || tolerance.damaged_copies > 0)
     };
     let is_in_use = |kind: ChaosKind| {
-        kinds.contains(&kind.into())
-            || scenario.faults.iter().any(|fault| fault.chaos_kind() == Some(kind))
+        kinds.contains(&kind) || scenario.faults.iter().any(|fault| fault.is(kind))
     };
-    let has_restarts = [Crash, PowerLoss, TornWrite, BlankDisk].into_iter().any(is_in_use)
-        || kinds.contains(&AnyKind::SignalTerm)
-        || system.service_faults().contains(&NamedKind::SignalTerm.class())
-        || scenario.faults.iter().any(Fault::is_sigterm);
+    let has_restarts =
+        [Crash, PowerLoss, TornWrite, BlankDisk, SignalTerm].into_iter().any(is_in_use)
+            || system.description().service_faults.contains(&SignalTerm.class());
     let mut warnings = Vec::new();
-    for (index, kind) in kinds.iter().enumerate() {
+    for (index, &kind) in kinds.iter().enumerate() {
         let path = format!("chaos.kinds[{index}]");
-        if let Some(kind) = kind.basic()
-            && chaos.limits == ChaosLimits::Tolerated
-            && !is_tolerated(kind)
-        {
+        if !kind.is_special() && chaos.limits == ChaosLimits::Tolerated && !is_tolerated(kind) {
             let message = format!(
                 "`{}` does not claim to survive `{}`, so it is never chosen",
                 scenario.system,
@@ -327,9 +324,7 @@ pub(crate) fn unusable_kinds(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
             );
             let help = "leave it out, or add `\"limits\": \"beyond\"`";
             warnings.push(Mistake::new(path, message).with_help(help));
-        } else if let Some(kind @ (NamedKind::NewAddress | NamedKind::UnknownName)) = kind.named()
-            && !has_restarts
-        {
+        } else if matches!(kind, NewAddress | UnknownName) && !has_restarts {
             let message = format!(
                 "`{}` acts at restarts, but no fault such as `crash` restarts a node",
                 kind.name()
@@ -340,13 +335,17 @@ pub(crate) fn unusable_kinds(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
     warnings
 }
 
-/// Returns the named kind of this class, unless it belongs to its carrier.
-fn independent_kind(class: &str) -> Option<NamedKind> {
-    NamedKind::of_name(class).filter(|kind| !kind.belongs_to_carrier())
+fn special_kind_of(class: &str) -> Option<ChaosKind> {
+    ChaosKind::of_name(class).filter(|kind| kind.is_special())
+}
+
+/// Returns the special kind of this class, unless it is drawn with a general one.
+fn independent_kind(class: &str) -> Option<ChaosKind> {
+    special_kind_of(class).filter(|kind| kind.drawn_with().is_none())
 }
 
 /// Separates the faults of services from those of sockets and programs.
-fn split_classes(classes: &[&'static str]) -> (Vec<&'static str>, Vec<NamedKind>) {
+fn split_classes(classes: &[&'static str]) -> (Vec<&'static str>, Vec<ChaosKind>) {
     let mut service_faults = Vec::new();
     let mut kinds = Vec::new();
     for class in classes {

@@ -5,10 +5,10 @@ use super::kind_options::{KindOptions, MAX_FAULTS};
 use super::{FaultList, random_rate};
 use crate::cluster::rng::{DelayDistribution, RandomSource, SeededRng};
 use crate::scenario::{
-    AffectedDisks, Chaos, ChaosKind, ClockRate, ClockStep, CloggedLinks, Crash, DamagedRecords,
-    Delay, DiskErrors, DiskOperation, Duration, Fault, FaultyDisks, HeldMessages, MessageShare,
-    Partition, PartitionShape, Pause, PowerLoss, Ratio, SeamTrigger, SlowDisk, SlowMessages,
-    SlowNodes, Target, TornWrite, UnavailableDisks,
+    AffectedDisks, Bandwidth, Chaos, ChaosKind, ClockRate, ClockStep, CloggedLinks, Crash,
+    DamagedRecords, Delay, DiskErrors, DiskOperation, Duration, Fault, FaultKind, FaultyDisks,
+    HeldMessages, MessageShare, Partition, PartitionShape, Pause, PowerLoss, Ratio, SeamTrigger,
+    SlowDisk, SlowMessages, SlowNodes, Target, ThrottledLinks, TornWrite, UnavailableDisks,
 };
 use crate::system::plan_odds;
 use interregnum_core::Span;
@@ -62,76 +62,79 @@ impl<'s> FaultGenerator<'s> {
 
     /// Returns a random fault, or `None` if no node may be hit.
     pub(super) fn random_fault(&mut self, begins_at: Span, length: Span) -> Option<Box<Fault>> {
-        let mut fault = Box::<Fault>::default();
-        fault.at = Duration(begins_at);
-        fault.lasts = Some(Duration(length));
-        self.add_kind(&mut fault)?;
+        let mut when = None;
+        let mut kind = self.random_kind(&mut when)?;
         // Kinds that stop processes have chosen their seam together with their target, except for a blank disk.
-        let kind = self.options.kind;
-        if !kind.stops_processes() || kind == ChaosKind::BlankDisk {
+        if !self.options.kind.stops_processes() || self.options.kind == ChaosKind::BlankDisk {
             let random_bits = self.rng.word();
-            fault.when = self.random_trigger(random_bits);
-            if kind == ChaosKind::Slow {
-                fault.per_message = random_time_per_message(random_bits);
+            when = self.random_trigger(random_bits);
+            if let FaultKind::Slow(slow) = &mut kind {
+                slow.per_message = random_time_per_message(random_bits);
             }
         }
-        Some(fault)
+        Some(Box::new(Fault { when, ..kind.into() }.at(begins_at).lasting(length)))
     }
 
-    /// Adds the fields of the generator's kind to `fault`. Returns `None` if no node may be hit.
-    fn add_kind(&mut self, fault: &mut Fault) -> Option<()> {
-        use ChaosKind as K;
+    /// Returns the generator's kind with random fields, or `None` if no node may be hit. Sets `when` if the fault stops processes
+    /// at a seam.
+    fn random_kind(&mut self, when: &mut Option<SeamTrigger>) -> Option<FaultKind> {
+        use {ChaosKind as K, FaultKind as F};
         let KindOptions { affected_ratio: ratio, extra_delay: extra, slowdown: times, .. } =
             self.options;
         let only = self.options.filter.clone();
-        match self.options.kind {
+        Some(match self.options.kind {
             K::Crash => {
-                let (target, after_effects) = self.choose_stop_moment(fault);
-                fault.crash = Some(Crash { target, after_effects });
+                let (target, after_effects) = self.choose_stop_moment(when);
+                F::Crash(Crash { target, after_effects })
             }
             K::Pause => {
-                let (target, after_effects) = self.choose_stop_moment(fault);
-                fault.pause = Some(Pause { target, after_effects, clock_stops: false });
+                let (target, after_effects) = self.choose_stop_moment(when);
+                F::Pause(Pause { target, after_effects, clock_stops: false })
             }
             K::PowerLoss => {
-                let (target, after_effects) = self.choose_power_moment(fault);
-                fault.power_loss = Some(PowerLoss { target, after_effects });
+                let (target, after_effects) = self.choose_power_moment(when);
+                F::PowerLoss(PowerLoss { target, after_effects })
             }
             K::TornWrite => {
-                let (target, after_effects) = self.choose_power_moment(fault);
-                fault.torn_write = Some(TornWrite { target, records: None, ratio, after_effects });
+                let (target, after_effects) = self.choose_power_moment(when);
+                F::TornWrite(TornWrite { target, records: None, ratio, after_effects })
             }
-            K::Partition => fault.partition = Some(self.random_partition()),
-            K::Loss => fault.loss = Some(MessageShare { ratio, target: self.link_end(), only }),
-            K::Duplication => {
-                fault.duplication = Some(MessageShare { ratio, target: self.link_end(), only })
+            K::Partition => F::Partition(self.random_partition()),
+            K::Loss => F::Loss(MessageShare { ratio, target: self.link_end(), only }),
+            K::Duplication => F::Duplication(MessageShare { ratio, target: self.link_end(), only }),
+            K::Delay => F::Delay(SlowMessages { extra, target: self.link_end(), only }),
+            K::Hold => F::Hold(HeldMessages { ratio, extra, target: self.link_end(), only }),
+            K::Clog => F::Clog(CloggedLinks { target: self.link_end(), only }),
+            K::Throttle => {
+                // From 10 to 100,000 small messages in a second.
+                let bandwidth = Bandwidth(8_000 * 10_u64.pow((self.rng.word() % 5) as u32));
+                F::Throttle(ThrottledLinks {
+                    bandwidth,
+                    target: Some(self.random_node()),
+                    only: None,
+                })
             }
-            K::Delay => fault.delay = Some(SlowMessages { extra, target: self.link_end(), only }),
-            K::Hold => {
-                fault.hold = Some(HeldMessages { ratio, extra, target: self.link_end(), only })
+            K::Slow => {
+                F::Slow(SlowNodes { target: self.random_target(), times, per_message: None })
             }
-            K::Clog => fault.clog = Some(CloggedLinks { target: self.link_end(), only }),
-            K::Slow => fault.slow = Some(SlowNodes { target: self.random_target(), times }),
             K::ClockRate => {
                 let ppm = random_rate(self.options.max_ppm, &mut self.rng);
-                fault.clock_rate = Some(ClockRate { target: self.random_target(), ppm });
+                F::ClockRate(ClockRate { target: self.random_target(), ppm })
             }
-            K::ClockStep => fault.clock_step = Some(self.random_clock_step()),
-            K::Rot => fault.rot = Some(self.random_records()),
-            K::BadSector => fault.bad_sector = Some(self.random_records()),
-            K::DiskError => fault.disk_error = Some(self.random_disk_errors()),
-            K::FullDisk => fault.full_disk = Some(AffectedDisks { target: self.random_node() }),
-            K::SlowDisk => {
-                fault.slow_disk = Some(SlowDisk { target: self.random_node(), extra, from: None })
-            }
-            K::HungDisk => fault.hung_disk = Some(self.random_unavailable_disk()),
-            K::DeadDisk => fault.dead_disk = Some(self.random_unavailable_disk()),
-            K::BlankDisk => fault.blank_disk = Some(self.random_expendable_disk()?),
-            K::LostWrite => fault.lost_write = Some(self.random_faulty_disk()),
-            K::MisdirectedWrite => fault.misdirected_write = Some(self.random_faulty_disk()),
-            K::StaleRead => fault.stale_read = Some(self.random_faulty_disk()),
-        }
-        Some(())
+            K::ClockStep => F::ClockStep(self.random_clock_step()),
+            K::Rot => F::Rot(self.random_records()),
+            K::BadSector => F::BadSector(self.random_records()),
+            K::DiskError => F::DiskError(self.random_disk_errors()),
+            K::FullDisk => F::FullDisk(AffectedDisks { target: self.random_node() }),
+            K::SlowDisk => F::SlowDisk(SlowDisk { target: self.random_node(), extra, from: None }),
+            K::HungDisk => F::HungDisk(self.random_unavailable_disk()),
+            K::DeadDisk => F::DeadDisk(self.random_unavailable_disk()),
+            K::BlankDisk => F::BlankDisk(self.random_expendable_disk()?),
+            K::LostWrite => F::LostWrite(self.random_faulty_disk()),
+            K::MisdirectedWrite => F::MisdirectedWrite(self.random_faulty_disk()),
+            K::StaleRead => F::StaleRead(self.random_faulty_disk()),
+            special => unreachable!("`episodes::services` draws `{}`", special.name()),
+        })
     }
 
     /// Returns all records of a random node, or in half of the cases only those in its 1 to 16 highest slots, which are
@@ -207,21 +210,21 @@ impl<'s> FaultGenerator<'s> {
         self.rng.choose(&names).map(|name| Target::Group((*name).clone()))
     }
 
-    /// Chooses the moment at which a fault stops processes. If the fault waits for a seam, sets `fault.when`. Returns
+    /// Chooses the moment at which a fault stops processes. If the fault waits for a seam, sets `when`. Returns
     /// the fault's target, and the number of effects after which it interrupts a step.
     ///
     /// If this run uses a seam, half of the faults wait for it. Most of them may hit any process, because only the
     /// process that reaches the seam is stopped. A quarter of them hit other processes at that moment. Of the faults
     /// that do not wait, half hit in the middle of a step, for example between a write and the message that depends on
     /// it.
-    fn choose_stop_moment(&mut self, fault: &mut Fault) -> (Target, Option<u32>) {
+    fn choose_stop_moment(&mut self, when: &mut Option<SeamTrigger>) -> (Target, Option<u32>) {
         let random_bits = self.rng.word();
         let target = self.random_target();
         let interrupts_step = random_bits & 1 == 0;
-        fault.when = self.random_trigger(random_bits);
-        if fault.when.is_some() {
+        *when = self.random_trigger(random_bits);
+        if let Some(when) = when {
             if random_bits >> 16 & 3 == 0 {
-                fault.reached_by = Some(Target::All);
+                when.reached_by = Some(Target::All);
                 return (target, None);
             }
             return (Target::All, None);
@@ -239,13 +242,13 @@ impl<'s> FaultGenerator<'s> {
         let (seam, side) = self.options.seam?;
         let nth = u32::try_from(1 + (random_bits >> 8 & 3)).unwrap_or(1);
         let within = Some(Duration(self.options.max_wait));
-        Some(SeamTrigger { seam: seam.to_owned(), side, nth, within })
+        Some(SeamTrigger { seam: seam.to_owned(), side, nth, within, reached_by: None })
     }
 
     /// Like `choose_stop_moment`, for a power failure. Unless it hits the node at the seam, it often hits several.
-    fn choose_power_moment(&mut self, fault: &mut Fault) -> (Target, Option<u32>) {
-        let (target, after_effects) = self.choose_stop_moment(fault);
-        if fault.when.is_some() && fault.reached_by.is_none() {
+    fn choose_power_moment(&mut self, when: &mut Option<SeamTrigger>) -> (Target, Option<u32>) {
+        let (target, after_effects) = self.choose_stop_moment(when);
+        if when.as_ref().is_some_and(|when| when.reached_by.is_none()) {
             return (target, after_effects);
         }
         let target = match self.rng.word() % 8 {

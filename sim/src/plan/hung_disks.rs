@@ -3,7 +3,7 @@
 
 use super::cluster_info::ClusterInfo;
 use crate::cluster::rng::SeededRng;
-use crate::scenario::{ChaosKind, DiskErrors, DiskOperation, Fault, Ratio};
+use crate::scenario::{ChaosKind, DiskErrors, DiskOperation, Fault, FaultKind, Ratio};
 use interregnum_core::Span;
 
 /// The longest time between the beginning of these faults and the calm phase.
@@ -28,18 +28,16 @@ pub(super) fn random_faults(cluster: &ClusterInfo<'_>, rng: &mut SeededRng) -> V
         fault.at(chaos_length - time_before_end).lasting(time_before_end.times(2))
     };
     let hang = |node: u8| {
-        if !reads_fail {
-            return until_end(Fault::hung_disk(node.into()), rng);
+        let mut fault = until_end(Fault::hung_disk(node.into()), rng);
+        if reads_fail {
+            // If all reads fail, many nodes cannot start at all.
+            let ratio = if rng.chance(Ratio::ppm(500_000)) { 1_000_000 } else { 500_000 };
+            let ratio = Ratio::ppm(ratio);
+            let only = Some(DiskOperation::Read);
+            fault.kind =
+                FaultKind::DiskError(DiskErrors { target: node.into(), ratio, only, from: None });
         }
-        let fault = until_end(Fault::default(), rng);
-        // If all reads fail, many nodes cannot start at all.
-        let ratio = if rng.chance(Ratio::ppm(500_000)) { 1_000_000 } else { 500_000 };
-        let ratio = Ratio::ppm(ratio);
-        let only = Some(DiskOperation::Read);
-        Fault {
-            disk_error: Some(DiskErrors { target: node.into(), ratio, only, from: None }),
-            ..fault
-        }
+        fault
     };
     let mut faults: Vec<_> = nodes.into_iter().map(hang).collect();
     if reads_fail && cluster.allows(ChaosKind::Crash) {

@@ -12,14 +12,13 @@ const READER: Ratio = Ratio::ppm(400_000);
 pub(super) fn imitate_clients(faults: &mut FaultList, length: Span, seed: u64) {
     for fault in faults.iter_mut() {
         // A partition that names a client cuts the links of clients already.
-        if let Some(target) = fault.partition.as_ref().and_then(|cut| cut.isolate.clone())
+        if let Some(target) = fault.as_partition().and_then(|cut| cut.isolate.clone())
             && !matches!(target, Target::Together(_))
         {
-            fault.partition = None;
-            fault.loss = Fault::loss(target, 100).loss;
+            fault.kind = Fault::loss(target, 100).kind;
         }
     }
-    if SeededRng::new(seed, RandomSource::READING_CLIENTS).chance(READER) {
+    if SeededRng::new(seed, RandomSource::ReadingClients).chance(READER) {
         faults.push(Box::new(Fault::reads_only(Target::client(0)).lasting(length)));
     }
 }

@@ -99,7 +99,7 @@ impl KindOptions {
 /// Returns true if any fault of this kind may exceed what the system claims to survive. Damage to disks respects the
 /// `DamageBudget` only if the scenario limits faults to what is tolerated.
 pub(super) fn is_untolerated(kind: ChaosKind, limits: ChaosLimits, tolerance: &Tolerance) -> bool {
-    !tolerance.kinds.contains(&kind) || (limits == ChaosLimits::Beyond && kind.damages_data())
+    !tolerance.covers(kind) || (limits == ChaosLimits::Beyond && kind.damages_data())
 }
 
 /// In many runs, limits the faults to some kind of link or to one class of messages. Returns `None` if the faults
@@ -116,9 +116,7 @@ fn random_filter(
         Loss | Delay | Hold | Clog => {}
         // Only messages between nodes can be duplicated, so no kind of link is chosen.
         Duplication if random_bits % 8 > 2 => {}
-        Duplication | Crash | PowerLoss | Pause | Partition | Slow | ClockRate | ClockStep
-        | TornWrite | Rot | BadSector | DiskError | FullDisk | SlowDisk | HungDisk | DeadDisk
-        | BlankDisk | LostWrite | MisdirectedWrite | StaleRead => return None,
+        _ => return None,
     }
     let on = |links| MessageFilter { links: Some(links), ..MessageFilter::default() };
     let filter = match random_bits % 8 {
@@ -140,23 +138,12 @@ fn random_filter(
 /// Returns true if a run with episodes gets no independent faults of this kind.
 pub(super) const fn is_left_to_episodes(kind: ChaosKind) -> bool {
     use ChaosKind::*;
-    match kind {
-        Crash | PowerLoss | Pause | Partition | Loss | Duplication | Delay | Hold | Clog | Slow
-        | SlowDisk => true,
-        ClockRate | ClockStep | TornWrite | Rot | BadSector | DiskError | FullDisk | HungDisk
-        | DeadDisk | BlankDisk | LostWrite | MisdirectedWrite | StaleRead => false,
-    }
+    kind.hits_messages() || matches!(kind, Crash | PowerLoss | Pause | Partition | Slow | SlowDisk)
 }
 
 /// Returns true if faults of this kind ask the `DamageBudget` for each record that they damage.
 pub(super) const fn damages_records(kind: ChaosKind) -> bool {
-    use ChaosKind::*;
-    match kind {
-        TornWrite | Rot | BadSector => true,
-        Crash | PowerLoss | Pause | Partition | Loss | Duplication | Delay | Hold | Clog | Slow
-        | ClockRate | ClockStep | DiskError | FullDisk | SlowDisk | HungDisk | DeadDisk
-        | BlankDisk | LostWrite | MisdirectedWrite | StaleRead => false,
-    }
+    matches!(kind, ChaosKind::TornWrite | ChaosKind::Rot | ChaosKind::BadSector)
 }
 
 /// Chooses a seam, in two thirds of the runs for kinds of faults that stop processes, and in a third for partitions and
@@ -174,8 +161,7 @@ fn random_seam(
     let has_seam = match kind {
         Crash | PowerLoss | Pause | TornWrite => !is_first_third,
         Partition | Rot | BadSector | DiskError | HungDisk | FullDisk => is_first_third,
-        Loss | Duplication | Delay | Hold | Clog | Slow | ClockRate | ClockStep | SlowDisk
-        | DeadDisk | BlankDisk | LostWrite | MisdirectedWrite | StaleRead => false,
+        _ => false,
     };
     has_seam.then_some((seam, side))
 }
@@ -195,8 +181,7 @@ impl fmt::Display for KindOptions {
             Slow => write!(f, ", {} times as long", self.slowdown)?,
             ClockRate => write!(f, ", {} ppm at most", self.max_ppm)?,
             ClockStep => write!(f, ", by {}", rounded_to_millis(self.mean_clock_step))?,
-            Crash | PowerLoss | Pause | Partition | Clog | FullDisk | HungDisk | DeadDisk
-            | BlankDisk => {}
+            _ => {}
         }
         if let Some(filter) = &self.filter {
             match (&filter.class, filter.links) {

@@ -3,7 +3,6 @@
 //!
 //! | module | content |
 //! | --- | --- |
-//! | `action` | decodes what each fault does |
 //! | `survey` | what a trial has shown about the nodes |
 //! | `chaos` | joins the faults of all sources |
 //! | `style`, `spread` | choose the main source of a run, and let consecutive seeds of real servers differ |
@@ -23,10 +22,6 @@
 //! Random faults have the same form as faults in a scenario file, so [`Plan::explicit`] can write the plan as a
 //! scenario that gives the same run.
 
-// A new kind of fault must not compile until each match has decided about it.
-#![deny(clippy::wildcard_enum_match_arm)]
-
-mod action;
 mod chaos;
 mod cluster_info;
 mod commands;
@@ -45,7 +40,6 @@ mod stopped_nodes;
 mod style;
 pub(crate) mod survey;
 
-pub(crate) use action::FaultAction;
 pub(crate) use cluster_info::unusable_kinds;
 pub(crate) use repetitions::single_nodes;
 
@@ -53,10 +47,10 @@ use crate::check::{Property, PropertyKind};
 use crate::cluster::clock::{Clock, ClockChange, EPOCH, TrueTime};
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::plan::survey::Survey;
-use crate::scenario::internal::Spread;
+use crate::scenario::Spread;
 use crate::scenario::{
-    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Clocks, Duration, Expectation, ExpectedResult,
-    Fault, FaultFamily, MemberChange, Members, Network, Partition, Ratio, Scenario, Target,
+    Chaos, ChaosKind, ChaosLimits, Clocks, Duration, Expectation, ExpectedResult, Fault, FaultKind,
+    MemberChange, Members, Network, Partition, Ratio, Scenario, Target,
 };
 use crate::system::configured::ConfiguredSystem;
 use crate::system::{Chunk, NodeKind};
@@ -77,7 +71,10 @@ const MIN_TIME_AFTER_FAULTS: Span = Span::secs(2);
 /// The id of the fault that stands for the links cut by the calm phase.
 pub(crate) const CALM_FAULT: u32 = u32::MAX;
 
-/// A list of faults that is cheap to extend, sort and filter. A fault has 3 KB, and a run has hundreds.
+/// The ids of a script's faults follow this one. They must not depend on the other faults, which a reduction removes.
+const SCRIPTED_FAULTS: u32 = 2_000_000;
+
+/// A list of faults that is cheap to extend, sort and filter. A run has hundreds.
 type FaultList = Vec<Box<Fault>>;
 
 /// The plan of a run.
@@ -85,7 +82,7 @@ type FaultList = Vec<Box<Fault>>;
 pub(crate) struct Plan {
     /// The faults. In the run, a fault is identified by its index in this list.
     pub(crate) faults: Vec<PlannedFault>,
-    /// The time from which the times of the faults count. `None` until the real programs of the run are ready.
+    /// The time from which the times of the faults count. `None` until real programs are ready, or a script has ended.
     pub(crate) starts_at: Option<TrueTime>,
     /// The time at which the calm phase begins.
     pub(crate) calm_at: TrueTime,
@@ -117,17 +114,19 @@ pub(crate) struct PlannedFault {
     pub(crate) file_index: Option<usize>,
     /// True if the scenario's author has written this fault, or one of which it is a repetition.
     pub(crate) is_listed: bool,
+    /// True if the script of the run has begun it. It then counts as listed, too.
+    pub(crate) is_scripted: bool,
     /// Identifies the fault in traces, as a target of other faults, and as a source of random numbers. A file can set
     /// it (`dice`), so that the fault has the same effects after others were removed from the file.
     pub(crate) id: u32,
-    pub(crate) action: FaultAction,
 }
 
 impl Plan {
     /// Plans the run of `seed` for these numbers of nodes, including shared disks, and of clients.
     pub(crate) fn draw(
         system: &dyn ConfiguredSystem,
-        counts: (u8, u32),
+        node_count: u8,
+        client_count: u32,
         survey: &Survey,
         seed: u64,
     ) -> Self {
@@ -141,17 +140,17 @@ impl Plan {
         if 2 * u64::from(damaged_copies) < founders.into() {
             damaged_copies = damaged_copies.min(fewest.saturating_sub(1) / 2);
         }
-        let budget = DamageBudget::random(counts.0, damaged_copies, seed);
+        let budget = DamageBudget::random(node_count, damaged_copies, seed);
         // Random changes are chosen with the faults that aim at them.
-        let only_changes = (members.random > 0).then(|| Chaos {
-            lasts: Duration(time_until_calm(scenario)),
-            kinds: Some(Vec::new()),
-            limits: ChaosLimits::Tolerated,
-            settings: ChaosSettings::Fixed,
+        let only_changes = (members.random > 0).then(|| {
+            let mut chaos = Chaos::lasting(Duration(time_until_calm(scenario)));
+            chaos.kinds = Some(Vec::new());
+            chaos
         });
         let generated = scenario.chaos.as_ref().or(only_changes.as_ref()).map(|chaos| {
-            let mut cluster = ClusterInfo::new(system, chaos, counts, tolerance, &budget);
-            if SeededRng::new(seed, RandomSource::PACE).chance(cluster.odds.uses_failover) {
+            let mut cluster =
+                ClusterInfo::new(system, chaos, node_count, client_count, tolerance, &budget);
+            if SeededRng::new(seed, RandomSource::Pace).chance(cluster.odds.uses_failover) {
                 cluster.survey = survey;
             }
             chaos::random_faults(system, chaos, &cluster, seed)
@@ -161,15 +160,14 @@ impl Plan {
             imitate_clients(&mut generated.faults, time_until_calm(scenario), seed);
         }
         let random_changes = std::mem::take(&mut generated.changes);
-        let mut plan = Self::new(system, counts.0, budget, generated, seed);
+        let mut plan = Self::new(system, node_count, budget, generated, seed);
         plan.add_changes(scenario, [members.changes, random_changes].concat());
-        plan.mark_own_messages(system.service_faults());
         if let Some(start) = system.wall_clock_start() {
             for (_, clock) in &mut plan.clocks {
                 clock.change(TrueTime::ZERO, ClockChange::Step(start.0.saturating_sub(EPOCH.0)));
             }
         }
-        plan.spared_kinds = system.node_kinds();
+        plan.spared_kinds = system.description().node_kinds.to_vec();
         plan.services = NodeKind::services(&plan.spared_kinds);
         plan.spared_kinds.retain(|kind| !kind.spared_from.is_empty());
         let is_damaging = |planned: &PlannedFault| {
@@ -182,27 +180,14 @@ impl Plan {
         plan
     }
 
-    /// Keeps the loss of a protocol's own messages, such as `conflict`, from being reported as a fault of the store.
-    fn mark_own_messages(&mut self, service_faults: &[&str]) {
-        for planned in &mut self.faults {
-            if let Some(kind) = planned.fault.named_kind()
-                && kind.family() == FaultFamily::Store
-                && !service_faults.contains(&kind.class())
-            {
-                planned.fault = Arc::new(Fault::clone(&planned.fault).on_own_messages());
-                planned.action = FaultAction::Basic;
-            }
-        }
-    }
-
     /// Adds changes of members. The ids of the listed ones follow those of the listed faults, whatever the seed.
     fn add_changes(&mut self, scenario: &Scenario, changes: Vec<MemberChange>) {
         let listed_ids = scenario.faults.len()..scenario.fault_count();
         let ids = listed_ids.clone().chain(self.faults.len() + listed_ids.len()..);
         for (change, id) in changes.into_iter().zip(ids) {
             let id = change.dice.unwrap_or_else(|| to_u32(id));
-            let planned = PlannedFault::new(Fault { at: change.at, ..Fault::default() }, id);
-            self.faults.push(PlannedFault { action: FaultAction::Change(change), ..planned });
+            let fault = Fault { at: change.at, ..FaultKind::Change(change).into() };
+            self.faults.push(PlannedFault::new(fault, id));
         }
     }
 
@@ -281,7 +266,7 @@ impl Plan {
     /// restricted. A fault that cuts the power does its damage by tearing a write.
     pub(crate) fn may_damage(&self, fault_index: u32, node: NodeId, chunk: Chunk) -> bool {
         let planned = self.faults.get(fault_index as usize);
-        let is_torn = planned.is_some_and(|planned| planned.fault.torn_write.is_some());
+        let is_torn = planned.is_some_and(|planned| planned.fault.is(ChaosKind::TornWrite));
         !self.is_within_limits(fault_index) || self.damage_budget.allows(node, chunk, is_torn)
     }
 
@@ -303,20 +288,30 @@ impl Plan {
         planned.and_then(|planned| planned.fault.limits) == Some(ChaosLimits::Tolerated)
     }
 
-    /// Returns the ids of the properties that cannot fail the run: those that the system does not claim under these faults,
-    /// and liveness if nodes differ in settings. A property that the scenario expects to fail is always judged.
+    /// Returns the ids of the properties that the system does not claim under these faults. A property that the scenario
+    /// expects to fail is always judged.
     pub(crate) fn excused_properties(&self, system: &dyn ConfiguredSystem) -> Vec<&'static str> {
-        let scenario = system.scenario();
-        let nodes_differ = !scenario.node_settings.is_empty();
-        if self.untolerated_kinds.is_empty() && !nodes_differ {
+        if self.untolerated_kinds.is_empty() {
             return Vec::new();
         }
         let is_excused = |property: &&Property| {
-            let has_no_bound = nodes_differ && property.kind == PropertyKind::Liveness;
-            (!self.is_claimed(system, property) || has_no_bound)
-                && !may_fail(&scenario.expect, property)
+            !self.is_claimed(system, property) && !may_fail(&system.scenario().expect, property)
         };
         system.properties().iter().filter(is_excused).map(|property| property.id).collect()
+    }
+
+    /// Returns the ids of the other properties of liveness, if nodes differ in settings.
+    pub(crate) fn doubted_properties(&self, system: &dyn ConfiguredSystem) -> Vec<&'static str> {
+        let scenario = system.scenario();
+        if scenario.node_settings.is_empty() {
+            return Vec::new();
+        }
+        let is_doubted = |property: &&Property| {
+            property.kind == PropertyKind::Liveness
+                && self.is_claimed(system, property)
+                && !may_fail(&scenario.expect, property)
+        };
+        system.properties().iter().filter(is_doubted).map(|property| property.id).collect()
     }
 
     /// Returns true if the system claims that the property holds under the faults of this plan.
@@ -327,8 +322,9 @@ impl Plan {
         let kinds = &self.untolerated_kinds;
         let settings_change =
             system.scenario().node_settings.iter().any(|settings| settings.from.0 > Span::ZERO);
-        let may_forget_settings =
-            settings_change && system.notes_settings() && kinds.contains(&ChaosKind::BlankDisk);
+        let may_forget_settings = settings_change
+            && system.description().notes_settings
+            && kinds.contains(&ChaosKind::BlankDisk);
         !may_forget_settings && (kinds.is_empty() || system.holds_beyond(property, kinds))
     }
 
@@ -352,7 +348,6 @@ impl Plan {
             beyond: self.untolerated_kinds.clone(),
             ..scenario.clone()
         };
-        explicit.clear_repetitions();
         explicit.set_rare_paths(scenario.rare_paths());
         explicit.edit_members(|members| {
             members.changes = changes.collect();
@@ -365,33 +360,40 @@ impl Plan {
 impl PlannedFault {
     /// Returns a fault that the scenario does not list.
     fn new(fault: Fault, id: u32) -> Self {
-        let action = FaultAction::of(&fault);
-        Self { fault: Arc::new(fault), file_index: None, is_listed: false, id, action }
+        // The plan lists each occurrence of a repeated fault.
+        let fault = Arc::new(Fault { every: None, ..fault });
+        Self { fault, file_index: None, is_listed: false, is_scripted: false, id }
     }
 
-    pub(crate) const fn change(&self) -> Option<&MemberChange> {
-        if let FaultAction::Change(change) = &self.action { Some(change) } else { None }
+    /// Returns the fault of a script with this number, which counts from 1.
+    pub(crate) fn by_script(fault: Fault, number: u32) -> Self {
+        Self { is_listed: true, is_scripted: true, ..Self::new(fault, SCRIPTED_FAULTS + number) }
+    }
+
+    pub(crate) fn change(&self) -> Option<&MemberChange> {
+        if let FaultKind::Change(change) = &self.fault.kind { Some(change) } else { None }
+    }
+
+    /// Returns false for the work of an operator or a client, which goes on during a break between faults.
+    pub(crate) fn is_harmful(&self) -> bool {
+        !matches!(self.fault.kind, FaultKind::Change(_) | FaultKind::Command(_))
     }
 
     /// Returns true for the random fault that makes a leader deaf, so that the calm phase avoids healing that node.
     pub(crate) fn makes_deaf(&self) -> bool {
-        self.id == deaf_leader::FAULT_ID && self.fault.partition.is_some()
+        self.id == deaf_leader::FAULT_ID && self.fault.is(ChaosKind::Partition)
     }
 
     /// Returns the fault that stands for the links cut by the calm phase.
     pub(crate) fn by_calm_phase(at: TrueTime) -> Self {
         let at = Duration(at.since(TrueTime::ZERO));
-        let fault = Fault { at, partition: Some(Partition::default()), ..Fault::default() };
+        let fault = Fault { at, ..FaultKind::Partition(Partition::default()).into() };
         Self::new(fault, CALM_FAULT)
     }
 
     /// Returns the kind of fault, as reports name it.
     pub(crate) fn kind(&self) -> &'static str {
-        match self.change() {
-            Some(_) => Members::CHANGE,
-            None if self.id == CALM_FAULT => "calm partition",
-            None => self.fault.label(),
-        }
+        if self.id == CALM_FAULT { "calm partition" } else { self.fault.label() }
     }
 
     /// Returns a planned fault for one in the scenario file. If the file gives its id, the fault was originally chosen
@@ -425,7 +427,7 @@ pub(crate) fn may_fail(expect: &Expectation, property: &Property) -> bool {
 /// not allowed there. Empty groups are removed, and so is a fault without any other group.
 fn valid_in_file(mut fault: Fault) -> Option<Fault> {
     let is_empty = |target: &Target| matches!(target, Target::Nodes(nodes) if nodes.is_empty());
-    if let Some(partition) = &mut fault.partition {
+    if let FaultKind::Partition(partition) = &mut fault.kind {
         if let Some(groups) = &mut partition.groups {
             groups.retain(|group| !is_empty(group));
             if groups.is_empty() {

@@ -2,10 +2,10 @@
 
 use super::{FaultList, time_until_calm, to_u32};
 use crate::cluster::rng::{DelayDistribution, RandomSource, SeededRng};
-use crate::scenario::internal::{Spread, for_one_node, nodes_of_each, spread_of};
 use crate::scenario::{Delay, Duration, Fault, Repetition};
+use crate::scenario::{Spread, for_one_node, nodes_of_each, spread_of};
 use crate::system::configured::ConfiguredSystem;
-use interregnum_core::{NodeId, NodeSet, Span};
+use interregnum_core::{NodeId, Span};
 use std::collections::BTreeMap;
 
 /// The occurrences of all repeated faults.
@@ -23,9 +23,9 @@ pub(super) struct Occurrences {
 pub(crate) fn single_nodes(
     system: &dyn ConfiguredSystem,
     fault: &Fault,
-) -> Option<(Spread, NodeSet)> {
+) -> Option<(Spread, Vec<NodeId>)> {
     let (spread, target) = spread_of(fault, system.target_words())?;
-    let kinds = system.node_kinds();
+    let kinds = system.description().node_kinds;
     let of_kind = |name: &str| Some(kinds.iter().find(|kind| kind.name == name)?.nodes);
     Some((spread, nodes_of_each(&target.ok()?, &system.scenario().cluster, &of_kind)?))
 }
@@ -33,20 +33,23 @@ pub(crate) fn single_nodes(
 pub(super) fn occurrences(system: &dyn ConfiguredSystem, seed: u64) -> Occurrences {
     let scenario = system.scenario();
     let mut occurrences = Occurrences::default();
-    for (index, every) in scenario.repetitions() {
-        let fault = &scenario.faults[index];
+    for (index, fault) in scenario.faults.iter().enumerate() {
+        let Some(every) = fault.every else { continue };
         let end = time_until_calm(scenario);
         // Ids of faults are small, so this stream is not that of a fault's effects.
-        let rng = SeededRng::new(seed, RandomSource::repetitions_of(to_u32(index)));
+        let rng = SeededRng::new(seed, RandomSource::Repetitions(to_u32(index)));
         let mut series = Series { every, end, rng };
-        let Some((spread, nodes)) = single_nodes(system, fault) else {
+        let Some((spread, mut nodes)) = single_nodes(system, fault) else {
             let second = fault.at.0 + series.interval_after(fault);
             occurrences.later.extend(series.beginning_at(second, fault));
             continue;
         };
         let mut all = Vec::new();
         let mut turn = fault.at.0;
-        for node in nodes.iter() {
+        if spread == Spread::Each {
+            nodes.sort_unstable();
+        }
+        for node in nodes {
             let fault = for_one_node(fault, node);
             if spread == Spread::InTurn {
                 let next_turn = turn + series.interval_after(&fault);
@@ -86,7 +89,6 @@ impl Series {
         match self.every {
             Repetition::Fixed(interval) => self.rng.between(Span::ZERO, interval.0),
             Repetition::Mean(mean) => self.uptime(mean),
-            _ => self.end,
         }
     }
 
@@ -95,7 +97,6 @@ impl Series {
         let interval = match self.every {
             Repetition::Fixed(interval) => interval.0,
             Repetition::Mean(mean) => fault.lasts.unwrap_or_default().0 + self.uptime(mean),
-            _ => self.end,
         };
         interval.max(Span::nanos(1))
     }

@@ -2,7 +2,7 @@
 
 use super::{FaultList, random_nodes};
 use crate::cluster::rng::SeededRng;
-use crate::scenario::{Fault, Target};
+use crate::scenario::{Fault, FaultKind, Target};
 use interregnum_core::{NodeId, NodeSet};
 
 pub(super) fn stop_only(servers: NodeSet, faults: &mut FaultList, rng: &mut SeededRng) {
@@ -13,10 +13,12 @@ pub(super) fn stop_only(servers: NodeSet, faults: &mut FaultList, rng: &mut Seed
 }
 
 fn target_of_stop(fault: &mut Fault) -> Option<&mut Target> {
-    let Fault { crash, power_loss, torn_write, .. } = fault;
-    let of_crash = crash.as_mut().map(|it| &mut it.target);
-    let of_power_loss = power_loss.as_mut().map(|it| &mut it.target);
-    of_crash.or(of_power_loss).or(torn_write.as_mut().map(|it| &mut it.target))
+    match &mut fault.kind {
+        FaultKind::Crash(crash) => Some(&mut crash.target),
+        FaultKind::PowerLoss(loss) => Some(&mut loss.target),
+        FaultKind::TornWrite(torn) => Some(&mut torn.target),
+        _ => None,
+    }
 }
 
 /// Returns false if no node is left.

@@ -1,6 +1,6 @@
 //! Limits the number of nodes that random faults stop at the same time.
 
-use crate::scenario::{Fault, Target};
+use crate::scenario::{ChaosKind, Fault, Target};
 use interregnum_core::{NodeId, NodeSet, Span};
 use std::collections::BTreeMap;
 
@@ -45,11 +45,14 @@ pub(super) fn tolerated_stops(
 /// Only the number of nodes is known if the fault hits one of several at a seam, or if its target is random, such as
 /// `{"any": "leader"}` or `{"random": 2}`. Any other target, such as `"leader"`, counts as all nodes.
 fn nodes_stopped_by(fault: &Fault, groups: &BTreeMap<String, Vec<u8>>) -> Option<StoppedNodes> {
-    let target = fault.fault_kind().filter(|kind| kind.kind().stops_processes())?.target()?;
+    let target = fault
+        .kind
+        .target()
+        .filter(|_| fault.chaos_kind().is_some_and(ChaosKind::stops_processes))?;
     let length = fault.lasts.map_or(Span::MAX, |lasts| lasts.0);
     let node_set = |nodes: &[u8]| nodes.iter().copied().map(NodeId).collect();
     let longest_wait = fault.when.as_ref().map_or(Span::ZERO, |when| when.longest_wait());
-    let stops_one = fault.when.is_some() && fault.reached_by.is_none();
+    let stops_one = fault.when.is_some() && fault.reached_by().is_none();
     #[expect(
         clippy::wildcard_enum_match_arm,
         reason = "all nodes are the safe answer for any target"
@@ -96,7 +99,7 @@ mod tests {
         ]));
         random_faults.retain(tolerated_stops(1, &groups));
         let remaining: Vec<_> =
-            random_faults.iter().map(|fault| (fault.at.to_string(), fault.kind_name())).collect();
+            random_faults.iter().map(|fault| (fault.at.to_string(), fault.field())).collect();
         let remaining: Vec<_> = remaining.iter().map(|(at, kind)| (at.as_str(), *kind)).collect();
         let expected = [
             ("1s", "crash"),

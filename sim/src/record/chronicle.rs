@@ -4,8 +4,9 @@ use super::traced::TracedFault;
 use crate::check::{RoleLane, View};
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{CrashCause, Event};
+use crate::cluster::{QueueFiller, QueueKind};
 use crate::system::{Moments, Storyteller};
-use interregnum_core::{Machine, NodeId, NodeSet, ProcessId};
+use interregnum_core::{Machine, NodeId, NodeSet, ProcessId, Span};
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
@@ -69,6 +70,12 @@ pub enum Entry {
     Claim(ProcessId, String),
     /// The system has told this moment.
     Told(String),
+    /// A queue has become long. Its oldest message has waited for the time `wait`.
+    #[expect(missing_docs, reason = "the fields say what the variant's line says")]
+    QueueGrows { node: NodeId, kind: QueueKind, filler: QueueFiller, wait: Span },
+    /// A long queue is short again.
+    #[expect(missing_docs, reason = "the fields say what the variant's line says")]
+    QueueDrained { node: NodeId, kind: QueueKind, longest_wait: Span },
     /// From now on, the storyteller describes the node in these words.
     Described(NodeId, String),
 }

@@ -1,10 +1,10 @@
 //! Keeps the first and the last highlights of a run for its time line.
 //!
 //! The first ones show how the run began. The last ones show what led to a violation. If highlights between them are
-//! left out, curves summarise the whole run: one for each kind of fault and for each condition of a node.
+//! left out, rows summarise the whole run: one for each kind of fault and for each condition of a node.
 
-use super::stored_text::{TimeLineRow, fault_number};
-use crate::check::{Curve, Highlight, HighlightKind, RoleLane};
+use super::time_line::{RowSubject, TimeLineRow};
+use crate::check::{Highlight, HighlightKind, RoleLane};
 use crate::cluster::clock::TrueTime;
 use interregnum_core::NodeId;
 use std::collections::{BTreeMap, VecDeque};
@@ -22,7 +22,7 @@ struct Row {
     /// The beginning and the end of each period, and for how long the condition held in it.
     periods: Vec<(u64, u64, u64)>,
     /// The beginning of the current period, and the faults that keep it open. A node's condition has one `None`.
-    open: Option<(u64, Vec<Option<u64>>)>,
+    open: Option<(u64, Vec<Option<u32>>)>,
 }
 
 impl Row {
@@ -41,17 +41,17 @@ impl Row {
 /// A summary of any number of highlights.
 #[derive(Debug, Default)]
 struct Summary {
-    rows: BTreeMap<TimeLineRow, Row>,
+    rows: BTreeMap<RowSubject, Row>,
     period_count: usize,
 }
 
 impl Summary {
-    fn see(&mut self, Highlight { at_ns, node, kind, what }: &Highlight) {
+    fn see(&mut self, Highlight { at_ns, node, kind, fault, .. }: &Highlight) {
         use HighlightKind as K;
-        use TimeLineRow::{Calm, Down, Leads, Paused};
+        use RowSubject::{Calm, Down, Leads, Paused};
         let (begins, ends): (_, &[_]) = match (kind, *node) {
-            (K::FaultBegan, _) => (Some(TimeLineRow::of_fault(what)), &[]),
-            (K::FaultEnded, _) => (None, &[TimeLineRow::of_fault(what)]),
+            (K::FaultBegan, _) => (Some(RowSubject::of_fault(fault.as_ref())), &[]),
+            (K::FaultEnded, _) => (None, &[RowSubject::of_fault(fault.as_ref())]),
             (K::Calm, _) => (Some(Calm), &[]),
             (K::Down, Some(node)) => (Some(Down(node)), &[Leads(node), Paused(node)]),
             (K::Up, Some(node)) => (None, &[Down(node)]),
@@ -61,7 +61,7 @@ impl Summary {
             (K::Fell, Some(node)) => (None, &[Leads(node)]),
             (K::Below | K::Violated, _) | (_, None) => return,
         };
-        let cause = fault_number(what);
+        let cause = fault.as_ref().and_then(|fault| fault.number);
         for subject in ends {
             let Some(row) = self.rows.get_mut(subject) else { continue };
             let ended = row.open.take_if(|(_, causes)| {
@@ -97,16 +97,16 @@ impl Summary {
         self.period_count = self.rows.values().map(|row| row.periods.len()).sum();
     }
 
-    fn into_curves(self, end_ns: u64) -> Vec<Curve> {
-        let curve = |(subject, row): (TimeLineRow, Row)| {
+    fn into_rows(self, end_ns: u64) -> Vec<TimeLineRow> {
+        let to_row = |(subject, row): (RowSubject, Row)| {
             let open = row.open.map(|(from, _)| (from, end_ns, u64::MAX));
             let points = row.periods.into_iter().chain(open).flat_map(|(from, to, held)| {
                 let percent = held.saturating_mul(100).checked_div(to.saturating_sub(from));
                 [(from, percent.unwrap_or(100).clamp(1, 100)), (to, 0)]
             });
-            subject.curve(points.collect())
+            TimeLineRow { subject, points: points.collect() }
         };
-        self.rows.into_iter().map(curve).collect()
+        self.rows.into_iter().map(to_row).collect()
     }
 }
 
@@ -141,15 +141,15 @@ impl Highlights {
         self.last.push_back(highlight);
     }
 
-    /// Returns the curves that summarise the run, or none if all highlights are kept. The last highlights stay exact.
-    pub(crate) fn take_summary(&mut self, end: TrueTime) -> Vec<Curve> {
+    /// Returns the rows that summarise the run, or none if all highlights are kept. The last highlights stay exact.
+    pub(crate) fn take_summary(&mut self, end: TrueTime) -> Vec<TimeLineRow> {
         let mut summary = std::mem::take(&mut self.summary);
         if self.left_out > 0 {
             for highlight in &self.last {
                 summary.see(highlight);
             }
         }
-        summary.into_curves(end.0)
+        summary.into_rows(end.0)
     }
 
     /// Returns the nodes that led, if checks have reported any.
@@ -162,7 +162,7 @@ impl Highlights {
         let Some(node) = highlight.node.map(NodeId) else { return };
         let at = TrueTime(highlight.at_ns);
         match highlight.kind {
-            HighlightKind::Rose => self.leaders.begin_beside(node.to_string(), at),
+            HighlightKind::Rose => self.leaders.begin_beside(node, at),
             HighlightKind::Fell => self.leaders.end(&node.to_string(), at, "gave up"),
             HighlightKind::Down => self.leaders.end(&node.to_string(), at, "died"),
             _ => {}
@@ -182,14 +182,20 @@ impl Highlights {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::HighlightKind;
+    use crate::check::HighlightedFault;
 
     /// Keeps `count` highlights and returns the times of those that remain, with the result of `take`.
     fn kept(count: u64) -> (Vec<u64>, u64, usize) {
         let mut highlights = Highlights::default();
         for at_ns in 0..count {
             let kind = HighlightKind::Up;
-            highlights.keep(Highlight { at_ns, node: None, kind, what: String::new() });
+            highlights.keep(Highlight {
+                at_ns,
+                node: None,
+                kind,
+                what: String::new(),
+                fault: None,
+            });
         }
         let (kept, left_out, gap) = highlights.take();
         (kept.into_iter().map(|highlight| highlight.at_ns).collect(), left_out, gap)
@@ -207,17 +213,20 @@ mod tests {
     }
 
     /// Returns the summary of a run in which node 1 is down for a quarter of each of `count` rounds.
-    fn summary(count: u64) -> Vec<Curve> {
+    fn summary(count: u64) -> Vec<TimeLineRow> {
         use HighlightKind::{Down, FaultBegan, FaultEnded, Up};
         let mut highlights = Highlights::default();
-        let mut keep =
-            |at_ns, node, kind, what| highlights.keep(Highlight { at_ns, node, kind, what });
-        keep(0, None, FaultBegan, "fault 0: loss on {n0}".to_owned());
+        let mut keep = |at_ns, node, kind, number: Option<u64>| {
+            let number = number.map(|number| u32::try_from(number).unwrap());
+            let fault = number.map(|_| HighlightedFault { number, kind: "loss".to_owned() });
+            highlights.keep(Highlight { at_ns, node, kind, what: String::new(), fault });
+        };
+        keep(0, None, FaultBegan, Some(0));
         for round in 1..=count {
-            keep(round * 100, None, FaultBegan, format!("fault {round}: loss on {{n1}}"));
-            keep(round * 100, Some(1), Down, "stopped".to_owned());
-            keep(round * 100 + 25, Some(1), Up, "started".to_owned());
-            keep(round * 100 + 25, None, FaultEnded, format!("fault {round}: loss ended"));
+            keep(round * 100, None, FaultBegan, Some(round));
+            keep(round * 100, Some(1), Down, None);
+            keep(round * 100 + 25, Some(1), Up, None);
+            keep(round * 100 + 25, None, FaultEnded, Some(round));
         }
         highlights.take_summary(TrueTime(count * 100 + 50))
     }
@@ -228,7 +237,8 @@ mod tests {
         let exact = (1..=300).flat_map(|round| [(round * 100, 100), (round * 100 + 25, 0)]);
         assert_eq!(summary(300)[0].points, exact.collect::<Vec<_>>());
         let [down, loss] = &summary(10_000)[..] else { panic!("two rows") };
-        assert_eq!([down, loss].map(Curve::time_line_row), [Some("down 1"), Some("fault loss")]);
+        assert_eq!(down.subject, RowSubject::Down(1));
+        assert_eq!(loss.subject, RowSubject::Fault("loss".to_owned()));
         assert_eq!(loss.points, [(0, 100), (1_000_050, 0)], "the first fault never ends");
         assert!(down.points.len() <= 2 * (MAX_PERIODS + 4) + MAX_LAST / 2);
         assert_eq!(down.points[0], (100, 25));

@@ -8,12 +8,14 @@
 //! | `chronicle` | the stops, cuts and words from which a story is told |
 //! | `highlights` | the first and the last notable events, which each outcome keeps |
 //! | `lost_change` | what a power failure has lost |
-//! | `stored_text` | reads the facts that stored lines hold in texts |
+//! | `time_line` | the rows that summarise the highlights of a long run |
+//! | [`severity`] | guesses from its words whether a printed line reports an error |
 
 mod activities;
-pub(crate) mod chronicle;
+pub mod chronicle;
 pub(crate) mod highlights;
 pub(crate) mod lost_change;
-pub(crate) mod stored_text;
+pub mod severity;
+pub(crate) mod time_line;
 pub mod trace;
 pub mod traced;

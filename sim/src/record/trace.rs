@@ -32,7 +32,7 @@ thread_local! {
 pub trait Recorder: Send {
     /// Returns true if the recorder wants this line, given its number, its virtual time and the fingerprint of the run
     /// so far.
-    fn wants(&mut self, line: u64, at_ns: u64, fingerprint: Fingerprint) -> bool {
+    fn wants(&mut self, line: u64, at: TrueTime, fingerprint: Fingerprint) -> bool {
         true
     }
 
@@ -70,7 +70,7 @@ pub trait Recorder: Send {
     }
 
     /// Takes an activity that follows the latest line of this process, whether or not it has wanted that line.
-    fn take_activity(&mut self, at_ns: u64, process: ProcessId, activity: Activity) {}
+    fn take_activity(&mut self, at: TrueTime, process: ProcessId, activity: Activity) {}
 
     /// Returns true if programs must follow their tasks, which takes time. The answer must not change during a run.
     fn wants_waiting_tasks(&self) -> bool {
@@ -138,6 +138,14 @@ const MAX_ORIGINS: usize = 1 << 16;
 /// If a message, notice, call or answer took at least this long, its line says when it was sent. A recording may lack the sending.
 const LONG_DELAY: Span = Span::secs(1);
 
+/// How far a run has come.
+#[derive(Clone, Copy)]
+pub(crate) struct RunPosition {
+    pub(crate) event_count: u64,
+    pub(crate) now: TrueTime,
+    pub(crate) fingerprint: Fingerprint,
+}
+
 /// What the observers know about an event, beyond its fields.
 #[derive(Clone, Copy)]
 pub(crate) struct Meaning<'m> {
@@ -203,7 +211,7 @@ impl<'r, M: Machine> Tracer<'r, M> {
     /// its cause if the event has no number by which to find it.
     pub(crate) fn see(
         &mut self,
-        position: (u64, TrueTime, Fingerprint),
+        position: RunPosition,
         marked_cause: TraceMark,
         cluster: &Cluster<M>,
         event: &Event<'_, M>,
@@ -213,9 +221,9 @@ impl<'r, M: Machine> Tracer<'r, M> {
             return self.add_line(position, marked_cause, cluster, event, meaning);
         };
         let Released { before, after } = self.held.release_at(process, event.kind());
-        self.pass_on(position.1, process, before);
+        self.pass_on(position.now, process, before);
         self.add_line(position, marked_cause, cluster, event, meaning);
-        self.pass_on(position.1, process, after);
+        self.pass_on(position.now, process, after);
     }
 
     pub(crate) fn tell(&mut self, now: TrueTime, process: ProcessId, activity: Activity) {
@@ -228,13 +236,13 @@ impl<'r, M: Machine> Tracer<'r, M> {
             return;
         }
         for activity in activities {
-            self.recorder.take_activity(now.0, process, activity);
+            self.recorder.take_activity(now, process, activity);
         }
     }
 
     fn add_line(
         &mut self,
-        (event_count, now, fingerprint): (u64, TrueTime, Fingerprint),
+        RunPosition { event_count, now, fingerprint }: RunPosition,
         TraceMark(marked_cause): TraceMark,
         cluster: &Cluster<M>,
         event: &Event<'_, M>,
@@ -246,7 +254,7 @@ impl<'r, M: Machine> Tracer<'r, M> {
         let cause =
             self.origins.add_line(Origin { line: line_number, at: now }, marked_cause, event);
         if line_number < self.known_line_count
-            || !self.recorder.wants(line_number, now.0, fingerprint)
+            || !self.recorder.wants(line_number, now, fingerprint)
         {
             return;
         }
@@ -286,14 +294,13 @@ impl<'r, M: Machine> Tracer<'r, M> {
         };
         let kind = event.kind();
         let value = prefix.len()..prefix.len() + value.len();
-        let sent_at_ns = sent_at.map(|at| at.0);
         // A machine can send a message to a node that does not exist.
         let known_process = event.process().filter(|it| cluster.process_index(*it).is_some());
         self.recorder.take_event(TracedEvent {
             text,
             kind,
             detail,
-            sent_at_ns,
+            sent_at,
             has_bug: false,
             notes: Vec::new(),
             retold: None,
@@ -338,7 +345,8 @@ impl<'r, M: Machine> Tracer<'r, M> {
     pub(crate) fn end_step(
         &mut self,
         view: View<'_, M>,
-        (cluster, process): (&Cluster<M>, ProcessId),
+        cluster: &Cluster<M>,
+        process: ProcessId,
         due_at: &dyn Fn(usize, usize) -> Option<TrueTime>,
     ) {
         self.lines_of_ended_steps = self.line_count;
@@ -564,7 +572,7 @@ fn describe_event<M: Machine>(event: &Event<'_, M>) -> String {
         Event::ClockChanged { change, .. } => format!("{change:?}"),
         Event::FaultBegan { index, kind, nodes } => describe_fault_start(*index, kind, *nodes),
         Event::FaultEnded { index, kind } => format!("fault {index}: {kind}"),
-        Event::Calm { core } => format!("healed nodes {core}"),
+        Event::Calm { healed } => format!("healed nodes {healed}"),
     }
 }
 

@@ -2,7 +2,9 @@
 
 use super::lost_change::LostChange;
 use crate::cluster::LinkEnds;
+use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Client, CrashCause, DiskResult, DropCause, EventKind};
+use crate::cluster::process_names::node_number;
 use crate::scenario::{Fault, MemberChange};
 use crate::system::Wording;
 use interregnum_core::{Activity, CallId, LocalTime, NodeId, NodeSet, ProcessId};
@@ -10,10 +12,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::ops::{Deref, Range};
 
-pub use interregnum_files::{Level, Loss, Rule};
+pub use crate::files::{Level, Loss, Rule};
 
-/// In the description of a failure, these words come before lines that a program has printed. Reports show those unchanged.
-pub const LAST_LINES: &str = "; its last lines:";
+/// Precedes the path in the ticket of a sync that concerns only a name.
+pub const SYNC_OF_NAME: &str = "the name of ";
 
 /// One line of a trace. Traces are made by repeating a run with a recorder.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -40,6 +42,33 @@ pub struct TraceLine {
     pub state: Option<String>,
 }
 
+impl TraceLine {
+    /// Returns the time of the event.
+    #[must_use]
+    pub const fn at(&self) -> TrueTime {
+        TrueTime(self.at_ns)
+    }
+
+    /// Returns the number of the node: 3 for the process `n3/p1`.
+    #[must_use]
+    pub fn node(&self) -> Option<u8> {
+        node_number(self.process.as_ref()?)
+    }
+
+    /// Returns the process or client at which the line happened, and the one at its other end. Calls and answers happen at
+    /// the client.
+    #[must_use]
+    pub fn ends(&self) -> [Option<&str>; 2] {
+        let process = self.process.as_deref();
+        let peer = self.peer.as_deref();
+        match EventKind::named(&self.kind) {
+            Some(EventKind::Asked) => [peer, process],
+            Some(EventKind::Answered) => [peer, None],
+            _ => [process, peer],
+        }
+    }
+}
+
 /// A line of a trace, with the facts from which its text was made.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -51,7 +80,7 @@ pub struct TracedEvent {
     /// What the simulator knows about it.
     pub detail: Option<Detail>,
     /// For an arrival, the time of its sending. A stored line has none.
-    pub sent_at_ns: Option<u64>,
+    pub sent_at: Option<TrueTime>,
     /// True if the planted bug has acted between this event and the next.
     pub has_bug: bool,
     /// What the machine has noted between this event and the next.
@@ -95,6 +124,24 @@ impl TracedEvent {
         use EventKind::{Delivered, Fact, Fired, Sent};
         self.is_hidden
             || (matches!(self.kind, Sent | Delivered | Fired | Fact) && self.value.is_empty())
+    }
+
+    /// If this fact is a line of a module's standard error, and no claim, returns that line.
+    #[must_use]
+    pub fn logged(&self) -> Option<&str> {
+        self.value().strip_prefix("stderr: ")
+    }
+
+    /// Returns true if a real program has synced only the name of a file.
+    #[must_use]
+    pub fn is_sync_of_name(&self) -> bool {
+        self.kind == EventKind::DiskDone && self.value().starts_with(SYNC_OF_NAME)
+    }
+
+    /// If this fact tells what a real program has done, and is no claim, returns words such as "exits with status 1".
+    #[must_use]
+    pub fn program_action(&self) -> Option<&str> {
+        if self.kind == EventKind::Fact { self.value().strip_prefix("program ") } else { None }
     }
 
     /// Returns the call that the event makes or answers.

@@ -49,7 +49,8 @@ const COUNTS_OF_SOME_RUNS: &[(&str, &str)] = &[
 /// Returns a sentence that says what a count means, if the simulator or the system has one.
 #[must_use]
 pub fn meaning_of_count(name: &str, system: Option<&dyn AnySystem>) -> Option<String> {
-    let mut meanings = system.map(AnySystem::count_meanings).unwrap_or_default();
+    let mut meanings =
+        system.map(|it| it.description().count_meanings.concat()).unwrap_or_default();
     meanings.extend(COUNTS_OF_RUNS.iter().chain(COUNTS_OF_SOME_RUNS));
     meanings.extend(EventKind::ALL.iter().map(|kind| (kind.name(), meaning_of_events(*kind))));
     if let Some((_, meaning)) = meanings.iter().find(|(known, _)| *known == name) {
@@ -121,7 +122,7 @@ const fn meaning_of_events(kind: EventKind) -> &'static str {
 /// may depend on the settings.
 #[must_use]
 pub fn system_counter_names(system: &dyn AnySystem) -> Vec<&'static str> {
-    let mut names = system.counters().to_vec();
+    let mut names = system.description().counters.to_vec();
     for (settings, workload) in settings_and_workloads(system) {
         let scenario = Scenario::from_json(json!({
             "version": 1, "title": "counts", "system": system.id(),

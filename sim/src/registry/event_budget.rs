@@ -1,27 +1,28 @@
-//! Refuses a scenario that would spend its budget of events before its end.
+//! Refuses a scenario that would run for hours, unless it sets its `max_events`.
 //!
 //! Two short runs without faults measure how many events a second takes after the start. Their seed is fixed, so the answer
 //! is the same each time.
 
 use super::AnySystem;
 use crate::outcome::Observed;
+use crate::run::budget::MAX_UNASKED_EVENTS;
 use crate::run::panics::with_silent_panics;
 use crate::run::time_until_calm;
 use crate::scenario::{
-    Duration, Expectation, ExpectedResult, Fault, Mistake, Repetition, Scenario,
+    ChaosKind, Duration, Expectation, ExpectedResult, Fault, Mistake, Repetition, Scenario,
 };
 use interregnum_core::Span;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// The first trial has this part of the time, and of the events. So it adds about 1 % to a run that fits.
-const TRIAL_DIVISOR: u64 = 80;
+/// The first trial has this part of the time, and of the events that a run may have.
+const TRIAL_DIVISOR: u64 = 8_000;
 
 /// The seconds of a scenario times the square of its nodes, below which no trial is worth its start.
-const MIN_SIZE: u64 = 10_000;
+const MIN_SIZE: u64 = 1_000_000;
 
-/// Returns a mistake if the scenario needs clearly more events than a run has by default.
+/// Returns a mistake if the scenario needs clearly more events than that.
 pub(super) fn excess_of_events(scenario: &Scenario, system: &dyn AnySystem) -> Option<Mistake> {
-    let budget = scenario.max_events;
+    let budget = MAX_UNASKED_EVENTS;
     let length = time_until_calm(scenario);
     let nodes = u64::from(scenario.cluster.nodes);
     let size = (length.as_nanos() / 1_000_000_000).saturating_mul(nodes * nodes);
@@ -30,7 +31,7 @@ pub(super) fn excess_of_events(scenario: &Scenario, system: &dyn AnySystem) -> O
         || scenario.mutant.is_some()
         || scenario.explore.is_some()
         || scenario.expect.observed != ExpectedResult::Held;
-    let is_chosen = budget != Scenario::new(&scenario.system).max_events;
+    let is_chosen = !scenario.has_default_budget();
     if size < MIN_SIZE || may_end_early || is_chosen || !system.profile().nests_runs {
         return None;
     }
@@ -41,14 +42,13 @@ pub(super) fn excess_of_events(scenario: &Scenario, system: &dyn AnySystem) -> O
         time_of_events(scenario, system, 2 * events, length.mul_div_floor(2, TRIAL_DIVISOR))?;
     // Nodes may do nothing while a fault stops or isolates them.
     let mut busy_time = length;
-    let repetitions = scenario.repetitions();
-    for (index, fault) in scenario.faults.iter().enumerate() {
-        let stops = fault.crash.is_some()
-            || fault.power_loss.is_some()
-            || fault.pause.is_some()
-            || fault.partition.is_some();
+    for fault in &scenario.faults {
+        let stops = fault.is(ChaosKind::Crash)
+            || fault.is(ChaosKind::PowerLoss)
+            || fault.is(ChaosKind::Pause)
+            || fault.is(ChaosKind::Partition);
         if stops {
-            busy_time = busy_time - time_in_effect(fault, repetitions.get(&index), length);
+            busy_time = busy_time - time_in_effect(fault, fault.every.as_ref(), length);
         }
     }
     let steady_time = (second_end - first_end).as_nanos().max(1);
@@ -58,15 +58,15 @@ pub(super) fn excess_of_events(scenario: &Scenario, system: &dyn AnySystem) -> O
     }
     let millions = needed / 1_000_000;
     let message = format!(
-        "{length} take about {millions} million events, but a run has {} million",
+        "{length} take about {millions} million events, but without `max_events` a run may have {} million",
         budget / 1_000_000
     );
     let mut help = "shorten the run, ".to_owned();
-    if !system.beat_settings().is_empty() {
-        help += &format!("lengthen `{}`, ", system.beat_settings().join("` or `"));
+    if !system.description().beat_settings.is_empty() {
+        help += &format!("lengthen `{}`, ", system.description().beat_settings.join("` or `"));
     }
     let limit = millions.saturating_mul(2_000_000);
-    help += &format!("or add `\"max_events\": {limit}`; a million events take about a second");
+    help += &format!("or add `\"max_events\": {limit}`; a million events take about half a second");
     let path = if scenario.duration.is_some() { "duration" } else { "max_events" };
     Some(Mistake::new(path, message).with_help(help))
 }
@@ -90,7 +90,8 @@ fn time_of_events(
     max_events: u64,
     length: Span,
 ) -> Option<Span> {
-    let mut trial = Scenario {
+    let trial = Scenario {
+        script: None,
         faults: Vec::new(),
         chaos: None,
         duration: Some(Duration(length)),
@@ -98,7 +99,6 @@ fn time_of_events(
         max_events,
         ..scenario.clone()
     };
-    trial.clear_repetitions();
     let prepared = system.prepare(&trial).ok()?;
     // If a check or the workload panics here, the real run will report it.
     let outcome = with_silent_panics(|| catch_unwind(AssertUnwindSafe(|| prepared.run(0)))).ok()?;

@@ -1,11 +1,12 @@
 //! A system for tests. It has no cluster, and its outcomes are a function of the seed.
 
 use crate::check::{PlantedBug, Property, PropertyKind};
+use crate::outcome::undeployable_outcome;
 use crate::outcome::{Observed, Outcome};
 use crate::record::trace::Recorder;
 use crate::registry::{AnySystem, PreparedScenario, Registry};
-use crate::run::conclude::undeployable_outcome;
 use crate::scenario::{Mistake, Scenario, decode_settings};
+use crate::system::Description;
 use interregnum_core::Fingerprint;
 use schemars::{JsonSchema, Schema, schema_for};
 use serde::Deserialize;
@@ -59,6 +60,16 @@ struct Workload {
 pub(crate) struct FakeSystem;
 
 impl AnySystem for FakeSystem {
+    fn description(&self) -> Description<'_> {
+        Description {
+            wrong_argument: |_, _, _| None,
+            message_classes: &["promise", "accepted"],
+            seams: &["promise-sent"],
+            counters: &["leader_changes"],
+            ..Description::default()
+        }
+    }
+
     fn id(&self) -> &'static str {
         "fake"
     }
@@ -77,14 +88,6 @@ impl AnySystem for FakeSystem {
 
     fn target_words(&self) -> &'static [&'static str] {
         &["leader", "follower", "holder"]
-    }
-
-    fn message_classes(&self) -> &'static [&'static str] {
-        &["promise", "accepted"]
-    }
-
-    fn seams(&self) -> &'static [&'static str] {
-        &["promise-sent"]
     }
 
     fn mutants(&self) -> &'static [PlantedBug] {
@@ -106,13 +109,9 @@ impl AnySystem for FakeSystem {
         vec![property("X1", PropertyKind::Invariant), property("XL", PropertyKind::Liveness)]
     }
 
-    fn counters(&self) -> &'static [&'static str] {
-        &["leader_changes"]
-    }
-
     fn prepare(&self, scenario: &Scenario) -> Result<Box<dyn PreparedScenario>, Vec<Mistake>> {
         let settings: Settings = decode_settings("settings", &scenario.settings)?;
-        let workload: Workload = decode_settings("workload", &scenario.workload_in_file())?;
+        let workload: Workload = decode_settings("workload", &scenario.workload)?;
         if settings.batch.most == 0 || workload.clients > 9 {
             return Err(vec![Mistake::new(
                 "settings.batch.most",

@@ -2,7 +2,6 @@
 //!
 //! The host only handles bytes, so it can run every system whose messages and records have an encoding.
 
-use crate::cluster::Deployed;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::Client;
 use crate::outcome::Outcome;
@@ -10,13 +9,13 @@ use crate::record::trace::Recorder;
 use crate::registry::PreparedScenario;
 use crate::run::monitor::{Cancelled, Monitor, NoMonitor};
 use crate::scenario::join_mistakes;
+use crate::system::encoding::{Encoding, Encodings, encoding_of, not_hosted};
 use crate::system::staging::stage;
 use crate::system::{ClientAction, ClientContext, RunningWorkload, Setup, System, Workload};
-use interregnum_core::encoded::{
-    EncodableMachine, EncodedMachineConfig, decode, encode, encode_records,
-};
+use interregnum_core::encoded::EncodedMachineConfig;
 use interregnum_core::{CallId, DiskPlace, LocalTime, Machine, ProcessId, Span};
 use std::fmt;
+use std::sync::Arc;
 
 pub use crate::run::rerun::{
     ClientCall, FaultTargets, FollowedCluster, InjectedFault, RecordedCluster,
@@ -141,9 +140,10 @@ pub trait LiveClients {
     fn answer(&mut self, id: CallId, reply: &[u8], now: Span) -> (Vec<EncodedAction>, bool);
 }
 
-pub(super) fn list_processes<S: System<Process: EncodableMachine>>(
+pub(super) fn list_processes<S: System>(
     system: &S,
     setup: &Setup<'_, S>,
+    encodings: &Encodings<S::Process>,
 ) -> Result<Vec<LiveProcess>, String> {
     if let Some(reason) = system.only_simulated(setup) {
         return Err(reason);
@@ -159,30 +159,38 @@ pub(super) fn list_processes<S: System<Process: EncodableMachine>>(
     if staged.deployment.shared_disks > 0 {
         return Err("shared disks are only simulated".to_owned());
     }
-    let deployed = staged.deployment.processes.into_iter();
-    let to_live_process = |process: Deployed<S::Process>| {
-        Ok(LiveProcess {
-            id: process.id,
-            records: encode_records(&process.records).map_err(|error| error.to_string())?,
-            machine: EncodedMachineConfig::of::<S::Process>(process.config),
-        })
-    };
-    deployed.filter(|process| process.running).map(to_live_process).collect()
+    let mut processes = Vec::new();
+    for process in staged.deployment.processes.into_iter().filter(|process| process.running) {
+        let id = process.id;
+        let encoding = encoding_of(encodings, id, &process.config)?;
+        let mut records = Vec::new();
+        for (place, record) in &process.records {
+            records.push((*place, encoding.encode_record(record)?));
+        }
+        let machine = encoding.machine(process.config).ok_or_else(|| not_hosted(id))?;
+        processes.push(LiveProcess { id, machine, records });
+    }
+    Ok(processes)
 }
 
-pub(super) fn create_clients<S: System<Process: EncodableMachine>>(
+pub(super) fn create_clients<S: System>(
     system: &S,
     setup: &Setup<'_, S>,
+    encodings: &Encodings<S::Process>,
     seed: u64,
 ) -> Result<Box<dyn LiveClients>, String> {
     let workload = system.workload(setup).map_err(|mistakes| join_mistakes(&mistakes))?;
-    Ok(Box::new(EncodedClients(RunningWorkload::new(workload, seed))))
+    let encoding = Arc::clone(encodings.first().ok_or("the system is not hosted")?);
+    Ok(Box::new(EncodedClients { workload: RunningWorkload::new(workload, seed), encoding }))
 }
 
 /// The clients of a workload. Their calls and answers are encoded.
-struct EncodedClients<M: Machine>(RunningWorkload<M>);
+struct EncodedClients<M: Machine> {
+    workload: RunningWorkload<M>,
+    encoding: Arc<dyn Encoding<M>>,
+}
 
-impl<M: EncodableMachine> EncodedClients<M> {
+impl<M: Machine> EncodedClients<M> {
     /// Lets the workload handle an event. Returns the clients' next actions, and false if the event was an answer that
     /// did not serve its client.
     fn run_workload(
@@ -190,19 +198,21 @@ impl<M: EncodableMachine> EncodedClients<M> {
         now: Span,
         handle_event: impl FnOnce(&mut dyn Workload<M>, &mut ClientContext<'_, M>),
     ) -> (Vec<EncodedAction>, bool) {
-        let is_served = self.0.handle(TrueTime::ZERO.after(now), handle_event);
-        let encoded_actions = self.0.actions.drain(..).filter_map(|action| match action {
+        let is_served = self.workload.handle(TrueTime::ZERO.after(now), handle_event);
+        let encoded_actions = self.workload.actions.drain(..).filter_map(|action| match action {
             ClientAction::Call { client: _, id, to, call } => {
-                Some(EncodedAction::Call { id, to, call: encode(&call).ok()? })
+                Some(EncodedAction::Call { id, to, call: self.encoding.encode_call(&call).ok()? })
             }
-            ClientAction::Wake { client, after } => Some(EncodedAction::Wake { client, after }),
+            ClientAction::Wake { client, after } | ClientAction::Pause { client, usual: after } => {
+                Some(EncodedAction::Wake { client, after })
+            }
             ClientAction::WaitsLonger { .. } => None,
         });
         (encoded_actions.collect(), is_served)
     }
 }
 
-impl<M: EncodableMachine> LiveClients for EncodedClients<M> {
+impl<M: Machine> LiveClients for EncodedClients<M> {
     fn begin(&mut self) -> Vec<EncodedAction> {
         self.run_workload(Span::ZERO, |workload, context| workload.begin(context)).0
     }
@@ -212,7 +222,8 @@ impl<M: EncodableMachine> LiveClients for EncodedClients<M> {
     }
 
     fn answer(&mut self, id: CallId, reply: &[u8], now: Span) -> (Vec<EncodedAction>, bool) {
-        let (Some(client), Some(reply)) = (crate::cluster::client_of(id), decode(reply)) else {
+        let client = Client::of(id);
+        let Some(reply) = self.encoding.decode_reply(reply) else {
             return (Vec::new(), false);
         };
         self.run_workload(now, |workload, context| workload.on_answer(client, id, &reply, context))

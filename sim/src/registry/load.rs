@@ -3,10 +3,12 @@
 use super::event_budget::excess_of_events;
 use super::validation::validate;
 use crate::registry::{AnySystem, PreparedScenario, Registry};
+use crate::scenario::Members;
 use crate::scenario::{
-    ChaosSettings, Cluster, LocatedMistake, Mistake, Scenario, ScenarioReader, scenario_hash,
+    ChaosSettings, Cluster, LocatedMistake, Mistake, Rate, Scenario, ScenarioReader, scenario_hash,
 };
 use interregnum_core::{Fingerprint, NodeSet};
+use serde_json::json;
 use std::fmt;
 
 /// A scenario that has been read, checked and prepared.
@@ -40,8 +42,10 @@ pub fn load_scenario(
     file: &[u8],
     registry: &Registry,
 ) -> Result<LoadedScenario, Vec<LocatedMistake>> {
-    let mut reader = ScenarioReader::parse(file).map_err(|mistake| vec![mistake])?;
+    let text = crate::scenario::text_of_file(file).map_err(|mistake| vec![mistake])?;
+    let mut reader = ScenarioReader::parse(&text).map_err(|mistake| vec![mistake])?;
     let Some(mut scenario) = reader.decode() else { return Err(reader.mistakes()) };
+    inherit_changing_kind(&mut scenario, registry);
     if reader.has_mistake_at("cluster.nodes") {
         // The intended number is unknown, so no node is reported as missing.
         scenario.cluster.nodes = NodeSet::CAPACITY;
@@ -49,10 +53,10 @@ pub fn load_scenario(
         inherit_size(&mut scenario, registry);
     }
     if let Some(system) = registry.find(&scenario.system) {
-        for (field, value) in system.default_workload() {
+        for (field, value) in system.description().default_workload.cloned().unwrap_or_default() {
             scenario.workload.entry(field).or_insert(value);
         }
-        if let Some(assumed) = system.assumptions() {
+        if let Some(assumed) = system.description().assumptions {
             inherit(&mut scenario, assumed, &reader);
         }
     }
@@ -62,7 +66,8 @@ pub fn load_scenario(
     let Some(system) = registry.find(&scenario.system) else { return Err(reader.mistakes()) };
     if !reader.is_clean() {
         if reader.has_mistake_at("cluster.nodes") {
-            scenario.cluster.nodes = system.own_node_count().unwrap_or(Cluster::default().nodes);
+            scenario.cluster.nodes =
+                system.description().own_node_count().unwrap_or(Cluster::default().nodes);
         }
         for mistake in mistakes_in_settings(&scenario, system) {
             reader.add(mistake);
@@ -89,10 +94,22 @@ pub fn load_scenario(
     }
 }
 
+/// Gives a file the spares of the kind whose members change. They are fixed, because the numbers of later kinds follow them.
+fn inherit_changing_kind(scenario: &mut Scenario, registry: &Registry) {
+    let Some(system) = registry.find(&scenario.system) else { return };
+    let Some(assumed) = system.description().assumptions else { return };
+    let Members { spares, among: Some(among), .. } = assumed.members() else { return };
+    let members = scenario.workload.entry(Members::FIELD).or_insert(json!({}));
+    if let Some(fields) = members.as_object_mut() {
+        fields.entry("spares").or_insert(json!(spares));
+        fields.entry("among").or_insert(json!(among));
+    }
+}
+
 /// Gives a file without `cluster.nodes` the size of its system. A file that only works with the usual size keeps that.
 fn inherit_size(scenario: &mut Scenario, registry: &Registry) {
     let Some(system) = registry.find(&scenario.system) else { return };
-    let Some(count) = system.own_node_count() else { return };
+    let Some(count) = system.description().own_node_count() else { return };
     let mut resized = scenario.clone();
     resized.cluster.nodes = count.saturating_add(scenario.members().spares);
     let needs_usual_size = !validate(&resized, registry).is_empty()
@@ -115,13 +132,13 @@ fn inherit(scenario: &mut Scenario, assumed: &Scenario, reader: &ScenarioReader<
         scenario.clocks.wall_offset = assumed.clocks.wall_offset;
     }
     if reader.lacks("network.delay") && reader.lacks("network.between") {
-        let table = assumed.delay_table();
+        let table = assumed.network.delay_table().cloned();
         scenario.network.delay = table.as_ref().map_or(assumed.network.delay, |it| it.usual);
         // The delays between groups fit only the cluster for which they were written.
         let cluster = &mut scenario.cluster;
         if table.is_some() && cluster.nodes == assumed.cluster.nodes && cluster.groups.is_empty() {
             cluster.groups.clone_from(&assumed.cluster.groups);
-            scenario.set_delay_table(table);
+            scenario.network.set_delay_table(table);
         }
     }
     if reader.lacks("network.loss") {
@@ -132,6 +149,18 @@ fn inherit(scenario: &mut Scenario, assumed: &Scenario, reader: &ScenarioReader<
     }
     if reader.lacks("disks.sync") {
         scenario.disks.sync = assumed.disks.sync;
+    }
+    if !is_stored {
+        let network = &mut scenario.network;
+        network.bandwidth = network.bandwidth.or(assumed.network.bandwidth);
+        network.queue = network.queue.or(assumed.network.queue);
+        if reader.lacks("network.sizes") {
+            network.sizes.clone_from(&assumed.network.sizes);
+        }
+        scenario.cluster.per_message = scenario.cluster.per_message.or(assumed.cluster.per_message);
+        if let Some(rate) = assumed.workload.get(Rate::FIELD) {
+            scenario.workload.entry(Rate::FIELD).or_insert_with(|| rate.clone());
+        }
     }
     // Each seed draws the settings that such a file leaves open.
     if scenario.chaos.as_ref().is_none_or(|chaos| chaos.settings == ChaosSettings::Fixed) {

@@ -1,12 +1,14 @@
 //! The interface between systems and the command. Each system is registered here under its id.
 
-pub(crate) mod counter_names;
+#[doc(hidden)]
+pub mod counter_names;
 mod event_budget;
 #[cfg(test)]
 pub(crate) mod fake;
 mod limits;
 pub mod live;
 mod load;
+mod registered;
 mod registration;
 mod schema;
 mod system_scenario;
@@ -19,8 +21,10 @@ pub use crate::scenario::{MAX_FAULTS, MAX_FILE_BYTES};
 use crate::system::profile::Profile;
 pub use counter_names::{common_counter_names, system_counter_names};
 pub use load::{LoadedScenario, load_scenario};
+#[doc(hidden)]
+pub use registration::Parts;
 pub use registration::{
-    Registration, register, register_searchable, register_searchable_with_shared_disks,
+    Registrable, Registration, register, register_searchable_with_shared_disks,
 };
 pub use schema::scenario_schema;
 pub(crate) use validation::{is_valid, remove_impossible_faults};
@@ -33,10 +37,9 @@ use crate::outcome::Outcome;
 use crate::record::trace::Recorder;
 use crate::run::monitor::{Cancelled, Monitor};
 use crate::scenario::{ChaosKind, Mistake, Scenario};
-use crate::system::{Measure, Recommendation, RunTotals, TimingFigure, Tolerance};
+use crate::system::{Description, Measure, RunTotals, Tolerance, Tuning};
 use live::LiveScenario;
 use schemars::Schema;
-use serde_json::Value;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -48,11 +51,6 @@ pub trait AnySystem: Send + Sync {
 
     /// Returns a description in one line.
     fn about(&self) -> &'static str;
-
-    /// Returns the short forms that the system's traces use, each with its meaning.
-    fn notation(&self) -> &'static [(&'static str, &'static str)] {
-        &[]
-    }
 
     /// Returns the JSON schema of `settings`.
     fn settings_schema(&self) -> Schema;
@@ -68,70 +66,6 @@ pub trait AnySystem: Send + Sync {
     /// Returns the roles that faults can target, such as `leader`.
     fn target_words(&self) -> &'static [&'static str];
 
-    /// Returns an example of each role with an argument, such as `{"holder": {"role": 0}}`.
-    fn targets_with_argument(&self) -> &'static [&'static str] {
-        &[]
-    }
-
-    /// Returns the roles that name single processes. All others name nodes, and a fault hits all processes of these
-    /// nodes.
-    fn process_words(&self) -> Vec<&'static str> {
-        let words = self.target_words().iter().copied();
-        words.filter(|word| self.parts().contains(word)).collect()
-    }
-
-    /// Describes the mistake in the argument of a role; `None` if the argument is valid.
-    fn wrong_argument(&self, scenario: &Scenario, word: &str, argument: &Value) -> Option<String> {
-        None
-    }
-
-    /// Returns the names of a node's processes.
-    fn parts(&self) -> &'static [&'static str] {
-        &["main"]
-    }
-
-    /// Returns the classes of messages that faults can select.
-    fn message_classes(&self) -> &'static [&'static str] {
-        &[]
-    }
-
-    /// Returns the system's own seams: events in a process that faults can wait for.
-    fn seams(&self) -> &'static [&'static str] {
-        &[]
-    }
-
-    /// Returns the kinds of nodes, if there are several.
-    fn node_kinds(&self) -> Vec<crate::system::NodeKind> {
-        Vec::new()
-    }
-
-    /// Returns the fields of `workload` that a scenario file gets if it lacks them.
-    #[doc(hidden)]
-    fn default_workload(&self) -> serde_json::Map<String, Value> {
-        serde_json::Map::new()
-    }
-
-    /// Returns [`System::assumptions`](crate::system::System::assumptions).
-    #[doc(hidden)]
-    fn assumptions(&self) -> Option<&Scenario> {
-        None
-    }
-
-    /// Returns the number of nodes that the system's test or its kinds of nodes give, without spares.
-    #[doc(hidden)]
-    fn own_node_count(&self) -> Option<u8> {
-        let mut count: u32 = self.node_kinds().iter().map(|kind| kind.nodes.len()).sum();
-        if let Some(assumed) = self.assumptions() {
-            count = assumed.founders().len();
-        }
-        u8::try_from(count).ok().filter(|count| *count > 0)
-    }
-
-    /// Returns true if some nodes run real programs. A run then takes seconds, and has logs and files.
-    fn has_real_programs(&self) -> bool {
-        false
-    }
-
     /// Returns the processor time of the runs since the last call, if there were any with real programs.
     fn take_processor_time(&self) -> Option<ProcessorTime> {
         None
@@ -144,26 +78,9 @@ pub trait AnySystem: Send + Sync {
         BTreeMap::new()
     }
 
-    /// Returns true if some nodes run tokio programs or real ones. Their events take much longer than those of machines.
-    fn has_operating_system(&self) -> bool {
-        false
-    }
-
     /// Returns the values that depend on the form of the nodes.
-    #[doc(hidden)]
     fn profile(&self) -> &'static Profile {
-        if self.has_real_programs() {
-            &Profile::PROGRAMS
-        } else if self.has_operating_system() {
-            &Profile::TOKIO
-        } else {
-            &Profile::MACHINES
-        }
-    }
-
-    /// Returns the kinds of records that faults can select.
-    fn record_kinds(&self) -> &'static [&'static str] {
-        &[]
+        &Profile::MACHINES
     }
 
     /// Returns the planted bugs of the system.
@@ -187,24 +104,8 @@ pub trait AnySystem: Send + Sync {
         Vec::new()
     }
 
-    /// Returns the names of the system's own counters, for use in `expect.at_least`.
-    fn counters(&self) -> &'static [&'static str];
-
-    /// Returns the JSON paths of the settings that decide how often idle nodes act.
-    #[doc(hidden)]
-    fn beat_settings(&self) -> &'static [&'static str] {
-        &[]
-    }
-
-    /// Returns [`System::count_meanings`](crate::system::System::count_meanings).
-    fn count_meanings(&self) -> Vec<(&'static str, &'static str)> {
-        Vec::new()
-    }
-
-    /// Returns [`System::max_repeated_runs`](crate::system::System::max_repeated_runs) for the failure of a run.
-    fn max_repeated_runs(&self, _failed: &Outcome) -> u32 {
-        u32::MAX
-    }
+    /// Returns the system's description, with the names that the simulator adds.
+    fn description(&self) -> Description<'_>;
 
     /// Returns the number of shared disks. They are numbered after the cluster's nodes. Returns `None` if the settings
     /// of the scenario are invalid.
@@ -217,6 +118,17 @@ pub trait AnySystem: Send + Sync {
     /// # Errors
     /// Returns every mistake found in the scenario.
     fn prepare(&self, scenario: &Scenario) -> Result<Box<dyn PreparedScenario>, Vec<Mistake>>;
+}
+
+impl dyn AnySystem + '_ {
+    /// Returns the most runs with which a failure is reduced. Reports compare it with a tenth as many other runs.
+    pub(crate) fn max_repeated_runs(&self, failed: &Outcome) -> u32 {
+        let rules = &self.profile().reduction;
+        let has_faults = failed.faults.iter().any(|kind| kind.fired > 0);
+        let property = failed.violation.as_ref().map_or("", |it| &it.invariant);
+        let is_slow = self.description().slow_properties.contains(&property);
+        if is_slow || (rules.needs_faults && !has_faults) { 0 } else { rules.max_runs }
+    }
 }
 
 /// A scenario that has been checked and can be run with any seed.
@@ -279,14 +191,8 @@ pub trait PreparedScenario: Send + Sync {
     }
 
     /// Returns the figures on which the choice of settings depends, computed from the counters of earlier runs.
-    fn figures(&self, totals: RunTotals<'_>) -> Vec<TimingFigure> {
-        Vec::new()
-    }
-
-    /// Returns the values that the system's formulas recommend for a setting, computed from the counters of earlier
-    /// runs.
-    fn optimum(&self, setting: &str, totals: RunTotals<'_>) -> Option<Recommendation> {
-        None
+    fn tuning(&self, totals: RunTotals<'_>) -> Tuning {
+        Tuning::default()
     }
 
     /// Searches every order of events.
@@ -304,7 +210,7 @@ pub trait PreparedScenario: Send + Sync {
 
     /// Returns the kinds of random faults that the system claims to survive.
     fn survives(&self) -> &'static [ChaosKind] {
-        ChaosKind::ALL
+        ChaosKind::GENERAL
     }
 
     /// Returns all that the system claims to survive, if that is known.
@@ -381,5 +287,3 @@ impl fmt::Debug for Registry {
         f.debug_list().entries(self.iter().map(AnySystem::id)).finish()
     }
 }
-
-pub use crate::compat::registry::*;

@@ -1,7 +1,7 @@
 //! Builds the JSON schema of scenario files from the Rust types and the schemas of the systems.
 
 use crate::registry::{AnySystem, Registry};
-use crate::scenario::{Fault, Scenario};
+use crate::scenario::{ChaosKind, Scenario};
 use schemars::{Schema, schema_for};
 use serde_json::{Value, json};
 
@@ -14,17 +14,9 @@ pub fn scenario_schema(registry: &Registry) -> Value {
     if !ids.is_empty() {
         root["properties"]["system"]["enum"] = json!(ids);
     }
-    let kinds: Vec<_> = Fault::KINDS.iter().map(|kind| json!({ "required": [kind] })).collect();
+    let kinds: Vec<_> =
+        ChaosKind::ALL.iter().map(|kind| json!({ "required": [kind.field()] })).collect();
     root["$defs"]["Fault"]["oneOf"] = Value::Array(kinds);
-    root["$defs"]["Chaos"]["properties"]["exact"] = json!({
-        "type": "boolean",
-        "default": false,
-        "description": "If true, faults of sockets, the store and replies occur only if `kinds` lists them.",
-    });
-    root["$defs"]["Chaos"]["properties"]["keeps_defaults"] = json!({
-        "type": "boolean",
-        "description": "Stored findings contain this field if `\"nodes\": 5` or `\"rate_ppm\": 0` must not be drawn.",
-    });
     root["$defs"]["Partition"]["oneOf"] = json!([
         { "required": ["groups"] }, { "required": ["isolate"] }, { "required": ["from", "to"] },
         { "required": ["shape"] },

@@ -4,7 +4,7 @@ use crate::check::PlantedBug;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::explore::cluster::{SearchFunctions, SearchOptions, SearchReport};
-use crate::outcome::Outcome;
+use crate::outcome::{Focus, Outcome};
 use crate::plan;
 use crate::plan::survey::Survey;
 use crate::record::trace::Recorder;
@@ -15,18 +15,18 @@ use crate::registry::{PreparedScenario, warnings};
 use crate::run::monitor::{Cancelled, CancelledWith, Monitor, NoMonitor};
 use crate::run::programs::programs_of;
 use crate::run::trials::{self, Fork};
-use crate::run::{rerun, run};
+use crate::run::{load_seeds, rerun, run};
+use crate::scenario::migration;
 use crate::scenario::{
-    ChaosKind, ChaosSettings, Members, Mistake, Scenario, decode_settings, suggest_name,
+    ChaosKind, ChaosSettings, Members, Mistake, Rate, Scenario, decode_settings, suggest_name,
 };
+use crate::system::arrivals::rate_of;
 use crate::system::configured::{ConfiguredSystem as _, WithSetup};
+use crate::system::encoding::Encoding;
 use crate::system::extra_setting::ExtraSetting;
-use crate::system::profile::Profile;
 use crate::system::staging::{StagedDeployment, stage};
-use crate::system::{
-    RandomSettings, Recommendation, RunTotals, Setup, System, TimingFigure, Tolerance,
-};
-use interregnum_core::encoded::EncodableMachine;
+use crate::system::workload::{ClientAction, RunningWorkload, Workload};
+use crate::system::{RandomSettings, RunTotals, Setup, System, Tolerance, Tuning, id_of};
 use interregnum_core::{LocalTime, NodeSet, Span};
 use schemars::{Schema, schema_for};
 use std::cell::Cell;
@@ -41,7 +41,7 @@ const MAX_RUN_TIME: Span = Span::secs(400 * 366 * 24 * 3600);
 /// The largest number of clients. More would be a load test instead of a scenario.
 const MAX_CLIENTS: u32 = 1000;
 
-/// Returns a scenario in its form for real computers. Only a system whose machine has an encoding has this function.
+/// Returns a scenario in its form for real computers. Only a hosted system has this function, so no other compiles that form.
 pub(super) type AsLive<S> = fn(&SystemScenario<S>) -> &dyn LiveScenario;
 
 /// Decodes the system's own part of the workload, and checks the form of the changes of members.
@@ -49,9 +49,12 @@ pub(super) fn decode_workload<S: System>(
     system: &S,
     scenario: &Scenario,
 ) -> Result<S::Load, Vec<Mistake>> {
-    let mut own = scenario.workload_in_file();
+    let mut own = scenario.workload.clone();
     if system.membership().is_some() && own.remove(Members::FIELD).is_some() {
         Members::decode(scenario)?;
+    }
+    if rate_of::<S>(scenario).map_err(|mistake| vec![mistake])?.is_some() {
+        own.remove(Rate::FIELD);
     }
     decode_settings("workload", &own)
 }
@@ -61,7 +64,7 @@ pub(super) fn decode_own_settings<S: System>(
     system: &S,
     scenario: &Scenario,
 ) -> Result<S::Settings, Vec<Mistake>> {
-    let extras = system.extra_settings();
+    let extras = system.description().extra_settings;
     let mistakes = Vec::from_iter(extras.iter().filter_map(|extra| extra.check(scenario)));
     if !mistakes.is_empty() {
         return Err(mistakes);
@@ -119,7 +122,16 @@ pub(super) struct SystemScenario<S: System> {
     planted_bug: Option<&'static PlantedBug>,
     search_functions: Option<SearchFunctions<S>>,
     pub(super) as_live: Option<AsLive<S>>,
+    pub(super) encodings: Vec<Arc<dyn Encoding<S::Process>>>,
     pub(super) survey: SharedSurvey,
+}
+
+/// A scenario with the settings that one seed has chosen.
+struct DrawnScenario<S: System> {
+    prepared: SystemScenario<S>,
+    /// The names and the values of these settings, for people.
+    chosen: Vec<(String, String)>,
+    focus: Option<Focus>,
 }
 
 /// All preparations of one scenario share their survey, because it costs most of a run.
@@ -144,7 +156,7 @@ impl<S: System> SystemScenario<S> {
             }
         };
         let mut mistakes = Vec::new();
-        let prepared = Self {
+        let mut prepared = Self {
             system: Arc::clone(system),
             scenario: scenario.clone(),
             settings,
@@ -152,11 +164,15 @@ impl<S: System> SystemScenario<S> {
             planted_bug,
             search_functions,
             as_live: None,
+            encodings: Vec::new(),
             survey: SharedSurvey::default(),
         };
+        let service_faults = system.description().service_faults;
+        migration::restore_losses_of_own_messages(&mut prepared.scenario, service_faults);
         prepared.check_sizes(&mut mistakes);
+        mistakes.extend(prepared.mistake_in_script());
         if scenario.choices.is_some() && search_functions.is_none() {
-            let message = format!("the system `{}` cannot replay choices", system.system_id());
+            let message = format!("the system `{}` cannot replay choices", id_of(&**system));
             mistakes.push(Mistake::new("choices", message));
         }
         if let (Some(explore), Some(search_functions)) = (&scenario.explore, search_functions)
@@ -173,6 +189,22 @@ impl<S: System> SystemScenario<S> {
     /// Prepares another scenario for the same system and planted bug.
     fn prepare_other(&self, scenario: &Scenario) -> Option<Self> {
         Self::prepare(&self.system, scenario, self.planted_bug, self.search_functions).ok()
+    }
+
+    fn mistake_in_script(&self) -> Option<Mistake> {
+        let wanted = self.scenario.script.as_deref()?;
+        let hosting = self.system.hosting();
+        if hosting.profile.waits_until_ready {
+            return Some(Mistake::new("script", "a script cannot drive real programs"));
+        }
+        let help = match hosting.script {
+            Some(script) if script.name == wanted => return None,
+            Some(script) => format!("its script is `{}`", script.name),
+            None => "`Simulation::script` adds one".to_owned(),
+        };
+        let message =
+            format!("`{}` has no script `{}`", id_of(&*self.system), wanted.escape_debug());
+        Some(Mistake::new("script", message).with_help(help))
     }
 
     /// Deploys the system and creates its workload, to find mistakes in the settings and too many nodes or clients.
@@ -199,26 +231,62 @@ impl<S: System> SystemScenario<S> {
                 let message = format!("found `{clients}`, expected at most {MAX_CLIENTS} clients");
                 mistakes.push(Mistake::new("workload.clients", message));
             }
-            Ok(_) => {}
+            Ok(workload) => mistakes.extend(self.mistake_in_rate(workload)),
         }
+    }
+
+    fn mistake_in_rate(&self, workload: Box<dyn Workload<S::Process>>) -> Option<Mistake> {
+        let rate = rate_of::<S>(&self.scenario).ok()??;
+        let mut clients = RunningWorkload::new(workload, 0);
+        clients.handle(TrueTime::ZERO, |workload, context| workload.begin(context));
+        if !clients.actions.iter().any(|action| matches!(action, ClientAction::Pause { .. })) {
+            let help = "add clients; a `Workload` of your own must call `ClientContext::pause`";
+            let message = "no client can take the requests that arrive";
+            return Some(Mistake::new("workload.rate", message).with_help(help));
+        }
+        let count = plan::time_until_calm(&self.scenario).as_nanos() / rate.mean_gap.as_nanos();
+        let is_default = self.scenario.has_default_budget();
+        let budget = if is_default {
+            crate::run::budget::MAX_UNASKED_EVENTS
+        } else {
+            self.scenario.max_events
+        };
+        (count > budget).then(|| {
+            let message = format!("about {count} requests arrive, but a run has {budget} events");
+            let help = "lower the rate, shorten the run, or raise `max_events`";
+            Mistake::new("workload.rate", message).with_help(help)
+        })
     }
 
     /// Returns the scenario with the random settings that `seed` chooses, and a list of them. Returns `None` if the
     /// settings are fixed. Also returns `None` if the system refuses every combination, because it conflicts with
     /// settings in the file. The run then uses the file's settings only.
-    fn with_random_settings(&self, seed: u64) -> Option<(Self, Vec<(String, String)>)> {
+    fn with_random_settings(&self, seed: u64) -> Option<DrawnScenario<S>> {
         let chaos = self.scenario.chaos.as_ref();
         chaos.filter(|chaos| chaos.settings == ChaosSettings::Drawn)?;
+        let tests_load = load_seeds::is_load_seed(&*self.system, &self.setup(), seed);
+        tests_load.then(|| self.under_load(seed)).flatten().or_else(|| self.draw(seed, None))
+    }
+
+    fn draw(&self, seed: u64, focus: Option<Focus>) -> Option<DrawnScenario<S>> {
         let mut rng = SeededRng::new(seed, RandomSource::Settings);
         for _ in 0..MAX_ATTEMPTS {
             let mut random_settings = RandomSettings::new(&self.scenario, rng);
+            random_settings.tests_load = focus == Some(Focus::Load);
             self.system.vary(&mut random_settings);
             if let Some(prepared) = self.prepare_other(&random_settings.scenario) {
-                return Some((prepared, random_settings.chosen));
+                return Some(DrawnScenario { prepared, chosen: random_settings.chosen, focus });
             }
             rng = random_settings.rng;
         }
         None
+    }
+
+    fn under_load(&self, seed: u64) -> Option<DrawnScenario<S>> {
+        let DrawnScenario { prepared, mut chosen, focus } = self.draw(seed, Some(Focus::Load))?;
+        let scenario = load_seeds::under_load(&*self.system, &prepared.setup(), seed)?;
+        chosen.push(("cluster.per_message".to_owned(), scenario.cluster.per_message?.to_string()));
+        Some(DrawnScenario { prepared: self.prepare_other(&scenario)?, chosen, focus })
     }
 
     /// Returns the scenario without the field `explore`, if it has one. Some systems deploy a smaller cluster for a
@@ -258,10 +326,10 @@ impl<S: System> SystemScenario<S> {
         recorder: Option<&mut dyn Recorder>,
         monitor: &dyn Monitor,
     ) -> Result<Outcome, Cancelled> {
-        let Some(system) = self.system.operating_system() else {
+        let Some(system) = self.system.hosting().operating_system else {
             return self.run_here(seed, fork, recorder, monitor);
         };
-        let profile = Profile::of(&*self.system);
+        let profile = self.system.hosting().profile;
         let run_here: &trials::RunHere<'_> =
             &|seed, fork, recorder| self.run_here(seed, fork, recorder, monitor);
         let cancellation = Cell::new(None);
@@ -271,7 +339,7 @@ impl<S: System> SystemScenario<S> {
             result.inspect_err(|cancelled| cancellation.set(Some(*cancelled))).ok()
         };
         let outcome =
-            trials::isolated(&*system, profile, (seed, fork), recorder, run_here, &run_fresh)?;
+            trials::isolated(&**system, profile, seed, fork, recorder, run_here, &run_fresh)?;
         // Without its comparison, the run has no verdict.
         cancellation.get().map_or(Ok(outcome), Err)
     }
@@ -290,16 +358,18 @@ impl<S: System> SystemScenario<S> {
         if let Some(scenario) = self.without_explore() {
             return scenario.run_here(seed, fork, recorder, monitor);
         }
-        let (prepared, chosen_settings) = self.with_random_settings(seed).unzip();
-        let setup = prepared.as_ref().unwrap_or(self).setup();
-        let chosen_settings = chosen_settings.unwrap_or_default();
+        let drawn = self.with_random_settings(seed);
+        let setup = drawn.as_ref().map_or(self, |drawn| &drawn.prepared).setup();
         let recorder = recorder.map(|recorder| recorder as &mut dyn Recorder);
         let mut outcome = run(&*self.system, &setup, self.survey(), seed, fork, recorder, monitor)?;
-        if chosen_settings.iter().any(|(name, _)| name == RandomSettings::NODE_SETTINGS) {
-            // A node reads them only if it restarts, which is random, too.
-            outcome.unread_settings.clear();
+        if let Some(DrawnScenario { chosen, focus, .. }) = drawn {
+            if chosen.iter().any(|(name, _)| name == RandomSettings::NODE_SETTINGS) {
+                // A node reads them only if it restarts, which is random, too.
+                outcome.unread_settings.clear();
+            }
+            outcome.drawn.splice(0..0, chosen);
+            outcome.focus = outcome.focus.or(focus);
         }
-        outcome.drawn.splice(0..0, chosen_settings);
         Ok(outcome)
     }
 
@@ -359,8 +429,9 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
         warnings.extend(warnings::shortened_faults(&self.scenario));
         warnings.extend(warnings::repairs_without_overlap(&self.scenario));
         warnings.extend(warnings::forgotten_links(&self.scenario));
+        warnings.extend(warnings::idle_sizes(&self.scenario));
         warnings.extend(plan::unusable_kinds(&system));
-        let has_client_nodes = Profile::of(&*self.system).has_client_nodes;
+        let has_client_nodes = self.system.hosting().profile.has_client_nodes;
         if has_client_nodes && self.scenario.workload.contains_key("clients") {
             let mistake = Mistake::new("workload.clients", "this field has no effect on programs");
             warnings.push(mistake.with_help("set `client.count` in the file of `--programs`"));
@@ -419,7 +490,7 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
             None => Err(format!(
                 "the system `{}` has no search, or none for a scenario like this one; if the system is your \
                  own, implement `ExplorableSystem` for it, and register it with `.searchable()`",
-                self.system.system_id()
+                id_of(&*self.system)
             )),
         }
     }
@@ -437,12 +508,8 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
         self.run_seed(seed, Some((from, other_seed)), None, monitor).ok()
     }
 
-    fn figures(&self, totals: RunTotals<'_>) -> Vec<TimingFigure> {
-        self.system.figures(&self.setup(), totals)
-    }
-
-    fn optimum(&self, setting: &str, totals: RunTotals<'_>) -> Option<Recommendation> {
-        self.system.optimum(&self.setup(), setting, totals)
+    fn tuning(&self, totals: RunTotals<'_>) -> Tuning {
+        self.system.tuning(&self.setup(), totals)
     }
 
     fn live(&self) -> Option<&dyn LiveScenario> {
@@ -478,24 +545,24 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
             return scenario.explicit(seed);
         }
         let with_random_settings = self.with_random_settings(seed);
-        let prepared = with_random_settings.as_ref().map_or(self, |(prepared, _)| prepared);
+        let prepared = with_random_settings.as_ref().map_or(self, |drawn| &drawn.prepared);
         let deployment = prepared.system.deploy(&prepared.setup()).ok()?;
         let nodes = prepared.scenario.cluster.nodes.saturating_add(deployment.shared_disks);
         let clients = prepared.system.workload(&prepared.setup()).ok()?.clients();
         let setup = prepared.setup();
         let system = WithSetup::new(&*prepared.system, &setup);
-        let plan = plan::Plan::draw(&system, (nodes, clients), self.survey(), seed);
+        let plan = plan::Plan::draw(&system, nodes, clients, self.survey(), seed);
         Some(plan.explicit(&prepared.scenario))
     }
 }
 
-impl<S: System<Process: EncodableMachine>> LiveScenario for SystemScenario<S> {
+impl<S: System> LiveScenario for SystemScenario<S> {
     fn processes(&self) -> Result<Vec<LiveProcess>, String> {
-        live::list_processes(&*self.system, &self.setup())
+        live::list_processes(&*self.system, &self.setup(), &self.encodings)
     }
 
     fn clients(&self, seed: u64) -> Result<Box<dyn LiveClients>, String> {
-        live::create_clients(&*self.system, &self.setup(), seed)
+        live::create_clients(&*self.system, &self.setup(), &self.encodings, seed)
     }
 
     fn follow(
@@ -504,7 +571,7 @@ impl<S: System<Process: EncodableMachine>> LiveScenario for SystemScenario<S> {
         seed: u64,
         act: &mut dyn FnMut(&mut dyn FollowedCluster),
     ) -> Result<(), String> {
-        rerun::follow(&*self.system, &self.setup(), start, seed, act)
+        rerun::follow(&*self.system, &self.setup(), &self.encodings, start, seed, act)
     }
 
     fn judge(
@@ -514,6 +581,6 @@ impl<S: System<Process: EncodableMachine>> LiveScenario for SystemScenario<S> {
         monitor: &dyn Monitor,
     ) -> Result<Outcome, Cancelled> {
         let recorder = recorder.map(|recorder| recorder as &mut dyn Recorder);
-        rerun::rerun(&*self.system, &self.setup(), recorded, recorder, monitor)
+        rerun::rerun(&*self.system, &self.setup(), &self.encodings, recorded, recorder, monitor)
     }
 }

@@ -88,7 +88,7 @@ fn a_field_may_stand_inside_the_object_that_it_modifies() {
     let wrong = mistakes(&inside.replace("majority", "most"));
     assert!(wrong[0].contains("faults[0].when.reached_by: unknown target"), "{wrong:?}");
     let twice = mistakes(&inside.replace(r#""slow""#, r#""per_message": "2ms", "slow""#));
-    assert!(twice[0].contains("both inside `slow` and beside it"), "{twice:?}");
+    assert!(twice[0].contains("belongs inside `slow`, and only there"), "{twice:?}");
 }
 
 #[test]
@@ -308,7 +308,7 @@ fn several_mistakes_are_reported_without_their_consequences() {
         "8:19 faults[1].crsh: unknown field `crsh` (did you mean `crash`?)",
         "9:5 faults[2]: this fault has no kind",
         "10:40 faults[3].crash.target: found `7`, expected a target",
-        "11:52 faults[4].loss: this fault has 2 kinds: `pause`, `loss`",
+        "11:5 faults[4]: this fault has 2 kinds: `pause`, `loss`",
         "12:50 faults[5].crash.target.node: there is no node 200",
         "14:27 expect.observed: unknown value `hold` (did you mean `held`?)",
     ];
@@ -336,7 +336,9 @@ fn text_that_is_not_json_is_explained() {
     let bytes = load_scenario(b"{\"title\": \"\xff\"}", &fake_registry()).unwrap_err();
     assert_eq!((bytes[0].line, bytes[0].column), (1, 12));
     let bom = format!("\u{feff}{VALID}");
-    assert!(load_scenario(bom.as_bytes(), &fake_registry()).is_ok());
+    let utf16 = Vec::from_iter(bom.encode_utf16().flat_map(u16::to_le_bytes));
+    let hash = |file| load_scenario(file, &fake_registry()).unwrap().hash;
+    assert_eq!([hash(bom.as_bytes()), hash(&utf16)], [hash(VALID.as_bytes()); 2]);
 }
 
 #[test]

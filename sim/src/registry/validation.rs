@@ -1,7 +1,7 @@
 //! Checks the parts of a scenario that depend on its system: the system itself, properties, counts and planted bugs.
 
 use crate::check::assertions::ALWAYS;
-use crate::check::common::PANIC;
+use crate::check::common::{LIMIT, PANIC, SCRIPT};
 use crate::check::planted_bugs::DEVIATIONS;
 use crate::check::{Property, PropertyKind};
 use crate::cluster::rare_paths::RARE_PATH_PREFIX;
@@ -10,11 +10,11 @@ use crate::measure::readings::Reading;
 use crate::measure::table::{Definition, MEASURES};
 use crate::plan::single_nodes;
 use crate::registry::{AnySystem, Registry, common_counter_names, system_counter_names};
-use crate::scenario::internal::{Amount, Bound, Limit, Spread, spread_of};
+use crate::scenario::{Amount, Bound, ChaosKind, FaultKind, Limit, Spread, spread_of};
 use crate::scenario::{
-    ChaosLimits, ChaosSettings, CommandKind, ExpectedResult, Fault, FaultFamily, Members, Mistake,
-    NamedKind, Repetition, Scenario, ScenarioChecker, SystemNames, Target, path_step,
-    split_role_and_part, suggest_name,
+    Chaos, ChaosLimits, ChaosSettings, CommandKind, ExpectedResult, Fault, Members, Mistake,
+    Repetition, Scenario, ScenarioChecker, SystemNames, Target, path_step, split_role_and_part,
+    suggest_name,
 };
 use crate::system::configured::ConfiguredSystem;
 use crate::system::{MeasureUnit, NodeKind, RunTotals};
@@ -41,7 +41,12 @@ pub(super) fn validate(scenario: &Scenario, registry: &Registry) -> Vec<Mistake>
         check_expectation(&mut checker, system);
         for (path, role, argument) in std::mem::take(&mut checker.asked) {
             let (role, _) = split_role_and_part(&role, system.target_words());
-            if let Some(message) = system.wrong_argument(scenario, role, &argument) {
+            // The simulator's own words, and unknown ones, are checked elsewhere.
+            if system.target_words().contains(&role)
+                && !Members::TARGET_WORDS.contains(&role)
+                && let Some(message) =
+                    (system.description().wrong_argument)(scenario, role, &argument)
+            {
                 checker.add(&path, message, None);
             }
         }
@@ -57,7 +62,7 @@ pub(super) fn check_against_setup(system: &dyn ConfiguredSystem) -> Vec<Mistake>
     let tolerated = system.tolerance().kinds;
     if let Some(chaos) =
         scenario.chaos.as_ref().filter(|chaos| chaos.limits == ChaosLimits::Tolerated)
-        && scenario.named_random_kinds().is_empty()
+        && chaos.special_kinds().is_empty()
         && chaos
             .kinds
             .as_ref()
@@ -72,7 +77,15 @@ pub(super) fn check_against_setup(system: &dyn ConfiguredSystem) -> Vec<Mistake>
             format!("add `\"limits\": \"beyond\"`, or choose from `{}`", tolerated.join("`, `"));
         mistakes.push(Mistake::new("chaos.kinds", message).with_help(help));
     }
-    mistakes.extend(faults_without_store(scenario, system.service_faults()));
+    mistakes.extend(faults_without_store(scenario, system.description().service_faults));
+    for kind in tolerated.iter().filter(|kind| kind.is_special()) {
+        if !system.classes().contains(&kind.class()) {
+            let message = format!("`{}` has no fault `{}`", system.system_id(), kind.name());
+            let help = format!("it needs {}", kind.family().requirement());
+            mistakes.push(Mistake::new("chaos", message).with_help(help));
+        }
+    }
+    mistakes.extend(impossible_stop_requests(system));
     mistakes.extend(unknown_clients(system));
     mistakes.extend(impossible_commands(system));
     mistakes.extend(unknown_hosts(system));
@@ -82,7 +95,7 @@ pub(super) fn check_against_setup(system: &dyn ConfiguredSystem) -> Vec<Mistake>
     }
     let mut known = common_counter_names();
     known.retain(|name| *name != DEVIATIONS || system.planted_bug().is_some());
-    known.extend(system.counters());
+    known.extend(system.description().counters);
     if !scenario.has_fixed_members() {
         known.push(Members::COUNT);
     }
@@ -97,11 +110,31 @@ pub(super) fn check_against_setup(system: &dyn ConfiguredSystem) -> Vec<Mistake>
 /// Returns a mistake for each fault of the store in `chaos.kinds` that the system lists only as a class of its own messages.
 fn faults_without_store(scenario: &Scenario, service_faults: &[&str]) -> Vec<Mistake> {
     let mut mistakes = Vec::new();
-    for kind in scenario.named_random_kinds() {
-        if kind.family() == FaultFamily::Store && !service_faults.contains(&kind.class()) {
+    for kind in scenario.chaos.iter().flat_map(Chaos::special_kinds) {
+        if kind.is_of_store() && !service_faults.contains(&kind.class()) {
             let message =
                 format!("the system has no object store with the fault `{}`", kind.name());
             mistakes.push(Mistake::new("chaos.kinds", message).with_help("leave it out"));
+        }
+    }
+    mistakes
+}
+
+fn impossible_stop_requests(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
+    let has_programs = system.classes().contains(&ChaosKind::SignalTerm.class());
+    let mut mistakes = Vec::new();
+    for (index, fault) in system.scenario().faults.iter().enumerate() {
+        let FaultKind::SignalTerm(request) = &fault.kind else { continue };
+        let path = format!("faults[{index}].signal_term");
+        if has_programs && request.grace.is_some() {
+            let mistake =
+                Mistake::new(format!("{path}.grace"), "real programs always get 10s to stop");
+            mistakes.push(mistake.with_help("remove this field"));
+        } else if !has_programs && !system.profile().has_typed_messages {
+            let message = format!("the system `{}` has no fault `signal-term`", system.system_id());
+            mistakes.push(
+                Mistake::new(path, message).with_help("it needs real programs or state machines"),
+            );
         }
     }
     mistakes
@@ -127,7 +160,6 @@ fn unknown_clients(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
 /// come too late.
 fn impossible_spreads(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
     let scenario = system.scenario();
-    let repetitions = scenario.repetitions();
     let mut mistakes = Vec::new();
     for (index, fault) in scenario.faults.iter().enumerate() {
         let Some((spread, _)) = spread_of(fault, system.target_words()) else { continue };
@@ -140,8 +172,8 @@ fn impossible_spreads(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
             continue;
         };
         if spread == Spread::InTurn
-            && let Some(Repetition::Fixed(interval)) = repetitions.get(&index)
-            && let last_at = fault.at.0 + interval.0.times(nodes.len().saturating_sub(1).into())
+            && let Some(Repetition::Fixed(interval)) = fault.every
+            && let last_at = fault.at.0 + interval.0.times(nodes.len().saturating_sub(1) as u64)
             && scenario.duration.is_some_and(|duration| duration.0 <= last_at)
         {
             let message = format!(
@@ -158,12 +190,12 @@ fn impossible_spreads(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
 
 /// Returns a mistake for each target such as `db-7` that has the name of a kind, but is none of its nodes.
 fn unknown_hosts(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
-    let hosts = NodeKind::host_names(&system.node_kinds());
+    let hosts = NodeKind::host_names(system.description().node_kinds);
     let words = system.target_words();
     let mut mistakes = Vec::new();
     for (index, fault) in system.scenario().faults.iter().enumerate() {
         let files = fault.file_target().map(|files| files.on);
-        let further = fault.reached_by.iter().chain(&files).flat_map(Target::with_inner);
+        let further = fault.reached_by().into_iter().chain(&files).flat_map(Target::with_inner);
         for target in fault.targets().into_iter().chain(further) {
             if let Target::Named(name) = target
                 && !words.contains(&name.as_str())
@@ -186,12 +218,11 @@ fn unknown_hosts(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
 
 /// Returns a mistake for each listed fault that starts or awaits an unknown command, or one whose prefix gives it another time.
 fn impossible_commands(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
-    let names = Vec::from_iter(system.commands().iter().map(|command| command.name));
+    let names = Vec::from_iter(system.programs().commands.iter().map(|command| command.name));
     let mut mistakes = Vec::new();
     for (index, fault) in system.scenario().faults.iter().enumerate() {
-        if fault.named_kind() == Some(NamedKind::Command) {
+        if let Some(name) = fault.command_name() {
             let path = format!("faults[{index}].command.name");
-            let name = fault.command_name().unwrap_or_default();
             mistakes.extend(impossible_command(path, name, &names));
         }
         if let Some(when) = &fault.when
@@ -298,10 +329,10 @@ fn new_checker<'s>(scenario: &'s Scenario, system: Option<&dyn AnySystem>) -> Sc
     };
     let places = scenario.cluster.nodes.saturating_add(disks.unwrap_or(NodeSet::CAPACITY));
     let names = system.map(|system| SystemNames {
-        message_classes: system.message_classes(),
-        seams: system.seams(),
-        record_kinds: system.record_kinds(),
-        parts: system.parts(),
+        message_classes: system.description().message_classes,
+        seams: system.description().seams,
+        record_kinds: system.description().record_kinds,
+        parts: system.description().parts,
         target_words: system.target_words(),
     });
     ScenarioChecker { scenario, names, places, mistakes: Vec::new(), asked: Vec::new() }
@@ -314,6 +345,11 @@ fn check_members(checker: &mut ScenarioChecker<'_>, system: &dyn AnySystem, regi
     };
     if system.changes_members() {
         checker.check_members();
+        if checker.scenario.members().among.is_some() && system.description().node_kinds.is_empty()
+        {
+            let message = format!("`{}` has no kinds of nodes", system.id());
+            checker.add("workload.members.among", message, Some("leave it out".to_owned()));
+        }
     } else if checker.scenario.workload.contains_key(Members::FIELD)
         && is_unknown(system.workload_schema().as_value())
     {
@@ -353,7 +389,7 @@ fn check_expectation(checker: &mut ScenarioChecker<'_>, system: &dyn AnySystem) 
     check_expected_property(checker, &properties);
     check_searched_properties(checker, &properties);
     let mut known_counts = common_counter_names();
-    known_counts.extend(system.counters());
+    known_counts.extend(system.description().counters);
     known_counts.extend(properties.iter().map(|property| property.id));
     let limits = checker.scenario.expect.limits();
     let is_count = |limit: &Limit<'_>, known_counts: &[&str]| {
@@ -378,7 +414,7 @@ fn check_expectation(checker: &mut ScenarioChecker<'_>, system: &dyn AnySystem) 
         let expected = match (units.get(limit.name), limit.amount) {
             (Some(MeasureUnit::Ns), Amount::Time(_))
             | (Some(MeasureUnit::Ppm), Amount::Share(_))
-            | (Some(MeasureUnit::Count), Amount::Count(_)) => continue,
+            | (Some(MeasureUnit::Count | MeasureUnit::PerSecond), Amount::Count(_)) => continue,
             (Some(MeasureUnit::Ns), _) => "a time such as \"5s\"",
             (Some(MeasureUnit::Ppm), _) => "a share such as \"90%\"",
             (None, _) if !is_known_count => {
@@ -430,7 +466,7 @@ fn check_expected_property(checker: &mut ScenarioChecker<'_>, properties: &[Prop
         ExpectedResult::Violated | ExpectedResult::InconsistentEvidence => PropertyKind::Invariant,
         ExpectedResult::Stalled => PropertyKind::Liveness,
     };
-    let known = || properties.iter().chain([&PANIC]);
+    let known = || properties.iter().chain([&PANIC, &SCRIPT, &LIMIT]);
     match known().find(|property| property.id == id) {
         Some(property) if property.kind == expected_kind => {}
         Some(_) => {

@@ -1,8 +1,9 @@
 //! Warnings about scenarios that are valid but probably not what the author wants.
 
 use crate::measure::limits::is_on_measure;
+use crate::outcome::verdict::expects_broken_limit;
 use crate::plan::may_fail;
-use crate::scenario::internal::{Bound, Limit};
+use crate::scenario::{Bound, Limit};
 use crate::scenario::{
     ChaosKind, ExpectedResult, GroupDelay, LinkKind, Mistake, Repetition, Scenario, Target,
     path_step,
@@ -30,7 +31,7 @@ pub(super) fn clock_errors(system: &dyn ConfiguredSystem) -> Vec<Mistake> {
     let faults = scenario.faults.iter().enumerate();
     let beyond = faults.filter_map(|(index, fault)| {
         fault.clock_error_beyond(bound)?;
-        let field = if fault.pause.is_some() { "pause.clock_stops" } else { "clock_rate.ppm" };
+        let field = if fault.is(ChaosKind::Pause) { "pause.clock_stops" } else { "clock_rate.ppm" };
         let message = format!(
             "the system assumes clocks within {bound} ppm of real time: here {} may fail",
             ids.join(", ")
@@ -49,17 +50,16 @@ pub(super) fn ineffective_faults(
     roles: &[&str],
     reads_wall_clock: &dyn Fn() -> bool,
 ) -> Vec<Mistake> {
-    let has_clock_steps = scenario.faults.iter().any(|fault| fault.clock_step.is_some());
+    let has_clock_steps = scenario.faults.iter().any(|fault| fault.is(ChaosKind::ClockStep));
     let clock_steps_matter = !has_clock_steps || reads_wall_clock();
     let faults = scenario.faults.iter().enumerate();
     let ineffective = faults.filter_map(|(index, fault)| {
-        let duplicated_links =
-            fault.duplication.as_ref().and_then(|share| share.only.as_ref()?.links);
-        let duplicated_client =
-            fault.duplication.as_ref().and_then(|share| share.target.as_ref()?.as_client(roles));
-        let (field, why) = if fault.clock_step.is_some() && !clock_steps_matter {
+        let duplication = fault.is(ChaosKind::Duplication).then_some(&fault.kind);
+        let duplicated_links = duplication.and_then(|kind| kind.message_filter()?.links);
+        let duplicated_client = duplication.and_then(|kind| kind.target()?.as_client(roles));
+        let (field, why) = if fault.is(ChaosKind::ClockStep) && !clock_steps_matter {
             ("clock_step", "this system reads no wall clock")
-        } else if fault.stale_read.is_some() && scenario.system == PROGRAMS_SYSTEM {
+        } else if fault.is(ChaosKind::StaleRead) && scenario.system == PROGRAMS_SYSTEM {
             ("stale_read", "stale reads are not simulated for the files of real programs")
         } else if duplicated_links == Some(LinkKind::Clients) {
             ("duplication.only.links", "calls and answers are never duplicated")
@@ -104,7 +104,7 @@ fn oversized_faults(scenario: &Scenario) -> Vec<Mistake> {
     let faults = scenario.faults.iter().enumerate().filter(|(_, fault)| fault.dice.is_none());
     let oversized = faults.filter_map(|(index, fault)| {
         let size = |target: &Target| if let Target::Random(size) = target { *size } else { 0 };
-        let shape = fault.partition.as_ref().and_then(|it| Some(it.shape?.min_nodes()));
+        let shape = fault.as_partition().and_then(|it| Some(it.shape?.min_nodes()));
         let needed = fault.targets().into_iter().map(size).chain(shape).max()?;
         let message = format!("this fault takes {needed} members, the cluster has at most {count}");
         (needed > count).then(|| Mistake::new(format!("faults[{index}]"), message))
@@ -151,9 +151,8 @@ pub(super) fn repairs_without_overlap(scenario: &Scenario) -> Vec<Mistake> {
     /// From this ratio of the time between two faults to their length on, few of them would overlap.
     const RARE: u64 = 5;
     let mut warnings = Vec::new();
-    for (index, every) in scenario.repetitions() {
-        let fault = &scenario.faults[index];
-        if let Repetition::Mean(mean) = every
+    for (index, fault) in scenario.faults.iter().enumerate() {
+        if let Some(Repetition::Mean(mean)) = fault.every
             && fault.targets() == [&Target::Random(1)]
             && fault.lasts.is_some_and(|lasts| lasts.0.times(RARE) > mean.0)
         {
@@ -167,10 +166,10 @@ pub(super) fn repairs_without_overlap(scenario: &Scenario) -> Vec<Mistake> {
 
 /// Warns about links that `network.between` has probably forgotten. A site is a group that it lists as distant from another one.
 pub(super) fn forgotten_links(scenario: &Scenario) -> Vec<Mistake> {
-    let Some(table) = scenario.delay_table() else { return Vec::new() };
+    let Some(table) = scenario.network.delay_table() else { return Vec::new() };
     let mut sites = BTreeMap::new();
     for GroupDelay { groups, delay, .. } in &table.between {
-        if groups[0] != groups[1] && delay.mean > table.usual.mean {
+        if groups[0] != groups[1] && delay.is_some_and(|delay| delay.mean > table.usual.mean) {
             sites.extend(
                 groups.iter().filter_map(|name| scenario.cluster.groups.get_key_value(name)),
             );
@@ -214,6 +213,29 @@ pub(super) fn forgotten_links(scenario: &Scenario) -> Vec<Mistake> {
     warnings
 }
 
+/// Warns about sizes and queues if no link ever has a limit.
+pub(super) fn idle_sizes(scenario: &Scenario) -> Vec<Mistake> {
+    let network = &scenario.network;
+    let mut random_kinds = scenario.chaos.iter().flat_map(|chaos| chaos.kinds.iter().flatten());
+    if network.has_bandwidth()
+        || scenario.script.is_some()
+        || scenario.faults.iter().any(|fault| fault.is(ChaosKind::Throttle))
+        || random_kinds.any(|kind| *kind == ChaosKind::Throttle)
+    {
+        return Vec::new();
+    }
+    let mut warnings = Vec::new();
+    for (path, is_given) in
+        [("network.sizes", !network.sizes.is_empty()), ("network.queue", network.queue.is_some())]
+    {
+        if is_given {
+            let mistake = Mistake::new(path, "this has no effect, because no link has a limit");
+            warnings.push(mistake.with_help("add `network.bandwidth`, or a fault `throttle`"));
+        }
+    }
+    warnings
+}
+
 /// Warns about the fields of `workload` that belong to other workloads than the one that it names.
 pub(super) fn foreign_fields(scenario: &Scenario, workload_schema: &Value) -> Vec<Mistake> {
     let mut warnings = Vec::new();
@@ -239,7 +261,7 @@ pub(super) fn idle_limits(scenario: &Scenario, lists_probes: bool) -> Vec<Mistak
     let expect = &scenario.expect;
     let mut limits = expect.limits();
     limits.retain(|limit| limit.bound == Bound::AtMost || is_on_measure(*limit));
-    if expect.observed != ExpectedResult::Held {
+    if expect.observed != ExpectedResult::Held && !expects_broken_limit(scenario) {
         let paths = limits.iter().map(Limit::path);
         let paths = paths.chain(expect.unserved.map(|_| "expect.unserved".to_owned()));
         let message = "this limit is not judged, because the scenario expects a failure";
@@ -268,6 +290,8 @@ pub(super) fn unsearched_fields(scenario: &Scenario) -> Vec<Mistake> {
                 .any(|it| it.bound == Bound::AtLeast && is_on_measure(it)),
         ),
         ("expect.unserved", scenario.expect.unserved.is_some()),
+        ("cluster.per_message", scenario.cluster.per_message.is_some()),
+        ("network.bandwidth", scenario.network.has_bandwidth()),
     ];
     let unused = fields.into_iter().filter(|(_, is_given)| *is_given);
     let help =

@@ -20,7 +20,7 @@ use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::cluster::{DelaySelector, Scheduler as _};
 use crate::plan::{PlannedFault, random_nodes};
 use crate::run::timeline::ScheduledEvent;
-use crate::scenario::{AnyKind, CalmPhase, Ratio};
+use crate::scenario::{CalmPhase, ChaosKind, FaultKind, Ratio};
 use crate::system::{NodeKind, SufficientSets, System};
 use interregnum_core::{NodeId, NodeSet, Span};
 use std::collections::BTreeSet;
@@ -62,17 +62,32 @@ pub(super) enum CalmObstacle {
 }
 
 impl<S: System> Run<'_, S> {
+    /// Returns the longest time that a process may take to stop.
+    fn longest_stop(&self) -> Span {
+        let mut longest = MAX_STOP_TIME;
+        for planned in &self.plan.faults {
+            if let FaultKind::SignalTerm(request) = &planned.fault.kind {
+                longest = longest.max(request.grace());
+            }
+        }
+        longest
+    }
+
     /// Begins the calm phase, or postpones it while a program shuts down. That program cannot serve yet, and killing it would
     /// hide what it does at its end.
     #[cold]
     pub(super) fn begin_calm_phase(&mut self) {
         let is_stopping = self.cluster.processes().any(|it| it.is_asked_to_stop && !it.is_paused());
-        if is_stopping && self.timeline.time() < self.plan.calm_at.after(MAX_STOP_TIME) {
+        if is_stopping && self.timeline.time() < self.plan.calm_at.after(self.longest_stop()) {
             self.cluster.stop_all_watching();
             return self.postpone(ScheduledEvent::Calm);
         }
         self.follow_members();
         let now = self.timeline.time();
+        if self.is_under_load() {
+            self.judge_carried_load();
+        }
+        self.measure_load();
         self.calm_since = Some(now);
         self.timeline.observers.end_measures(&self.cluster, now);
         let mut rng = SeededRng::new(self.seed, RandomSource::Calm);
@@ -86,7 +101,7 @@ impl<S: System> Run<'_, S> {
         self.cluster.rare_paths.turn_off();
         self.timeline.end_network_faults();
         self.clients.readers.clear();
-        self.cluster.end_load(None);
+        self.end_load();
         self.cluster.end_old_replies(None, &mut self.timeline);
         self.timeline.heal_disks(healed);
         self.cluster.release_delayed(DelaySelector::AtDisks(healed), &mut self.timeline);
@@ -100,7 +115,7 @@ impl<S: System> Run<'_, S> {
         self.cluster.calm_allowance = allowance;
         self.cluster.stop_all_watching();
         self.tell_programs_of_calm(nodes);
-        self.timeline.see(&self.cluster, &Event::Calm { core: nodes });
+        self.timeline.see(&self.cluster, &Event::Calm { healed: nodes });
         if !cuts.new.is_empty() {
             self.add_calm_fault(now, cuts.new);
         }
@@ -175,7 +190,7 @@ impl RunView<'_> {
     /// Returns true if any planned fault has begun. Changes of members and commands do not count.
     pub(super) fn had_faults(&self) -> bool {
         let mut faults = self.plan.faults.iter().zip(self.fault_states);
-        faults.any(|(planned, state)| state.has_begun() && planned.action.is_harmful())
+        faults.any(|(planned, state)| state.has_begun() && planned.is_harmful())
     }
 
     /// Chooses the nodes and shared disks to heal.
@@ -200,7 +215,7 @@ impl RunView<'_> {
                 ),
             };
         let sets = self.healable_sets();
-        let has_kinds = !self.system.node_kinds().is_empty();
+        let has_kinds = !self.system.description().node_kinds.is_empty();
         let allows_hub = sets.iter().all(|candidates| candidates.hub);
         let chosen = sets.into_iter().try_fold(NodeSet::EMPTY, |all, candidates| {
             let mut chosen = choose(candidates, listed, rng);
@@ -273,9 +288,9 @@ impl RunView<'_> {
         // `add_calm_fault` adds the new cuts to the plan, as its last fault.
         let calm_fault_index = self.next_fault_index();
         let mut spared = NodeSet::EMPTY;
-        let kinds = self.system.node_kinds();
-        for kind in &kinds {
-            if kind.spared_from.contains(&AnyKind::Partition) {
+        let kinds = self.system.description().node_kinds;
+        for kind in kinds {
+            if kind.spared_from.contains(&ChaosKind::Partition) {
                 spared = spared.union(kind.nodes);
             }
         }
@@ -292,7 +307,7 @@ impl RunView<'_> {
                 }
             }
         }
-        self.connect_clients_to_possible_leaders(&mut cut, &kinds, healed);
+        self.connect_clients_to_possible_leaders(&mut cut, kinds, healed);
         let mut still_cut = Vec::new();
         let mut newly_cut = Vec::new();
         for from in all_nodes.iter() {
@@ -322,7 +337,7 @@ impl RunView<'_> {
         healed: NodeSet,
     ) {
         // The only program among the services is the node of the commands.
-        let mut clients = NodeKind::services(kinds).intersection(self.system.program_nodes());
+        let mut clients = NodeKind::services(kinds).intersection(self.system.programs().nodes);
         for kind in kinds.iter().filter(|kind| kind.is_client) {
             clients = clients.union(kind.nodes);
         }
@@ -338,7 +353,7 @@ impl RunView<'_> {
         });
     }
 
-    fn next_fault_index(&self) -> u32 {
+    pub(super) fn next_fault_index(&self) -> u32 {
         u32::try_from(self.plan.faults.len()).unwrap_or(u32::MAX)
     }
 }
@@ -392,7 +407,7 @@ fn describe_lost_messages(cut_links: &[(NodeSet, NodeSet)]) -> String {
 }
 
 /// Lists nodes in words: `n1, n2 and n3`.
-fn list_in_words(nodes: NodeSet, conjunction: &str) -> String {
+pub(super) fn list_in_words(nodes: NodeSet, conjunction: &str) -> String {
     let mut names: Vec<_> = nodes.iter().map(|node| node.to_string()).collect();
     let last = names.pop().unwrap_or_default();
     if names.is_empty() { last } else { format!("{} {conjunction} {last}", names.join(", ")) }

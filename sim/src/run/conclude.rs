@@ -4,27 +4,32 @@ use super::Run;
 use super::calm_phase::CalmObstacle;
 use super::faults::FaultState;
 use super::faults::fault_report::FaultReport;
+use super::faults::ineffective_faults::IN_BREAK;
 use super::faults::targets::ResolvedTarget;
 use super::known_failures::{KnownFailures, describe_known};
 use super::observers::Observations;
+use super::queue_watch::{QueueWatch, traffic_table};
 use super::view::RunView;
+use crate::check::common::LIMIT;
+use crate::check::common::SCRIPT;
 use crate::check::planted_bugs::DEVIATIONS;
 use crate::check::{Check, Failure, PropertyCounts, finding};
 use crate::check::{Finding, Highlight, Property, PropertyKind, Remark};
 use crate::cluster::clock::TrueTime;
-use crate::cluster::rare_paths::RARE_PATH_PREFIX;
+use crate::cluster::rare_paths::{RARE_PATH_PREFIX, rare_paths_in};
 use crate::measure::latency::Latency;
 use crate::measure::readings::Reading;
-use crate::measure::table::{Definition, LONGEST_WAIT};
+use crate::measure::table::{Definition, LONGEST_OUTAGE, LONGEST_WAIT};
 use crate::measure::{Accumulator, Measured};
-use crate::outcome::stored_text::{KNOWN_FAILURE, TimeLineRow, Untested};
 use crate::outcome::verdict::{CLIENT_WAIT, CLIENTS, CLIENTS_NEVER_SERVED, may_exceed_claims};
+use crate::outcome::verdict::{broken_limit, expects_broken_limit};
 use crate::outcome::{Caveat, Observed, Outcome, PropertyOutcome, Violation};
+use crate::outcome::{RowSubject, TimeLineRow, Untested};
 use crate::plan::unusable_kinds;
 use crate::record::traced::TracedFault;
-use crate::scenario::{ChaosKind, ExpectedResult, Members, Mistake, join_mistakes};
+use crate::scenario::{ChaosKind, ExpectedResult, Members, RarePaths, join_mistakes, suggest_name};
 use crate::system::{EndOfClaims, RunTotals, System};
-use interregnum_core::{FingerprintHasher, Machine, Span};
+use interregnum_core::{Machine, Span};
 use std::collections::BTreeMap;
 use std::sync::PoisonError;
 
@@ -35,12 +40,16 @@ impl<S: System> Run<'_, S> {
         let KnownFailures { patterns: known_failures, violation: known } =
             self.look_past_known_failure(&mut observed);
         if let Some(Violation { invariant: property, .. }) = &known {
-            observed = Observed::Inconclusive(Untested::KnownFailure { property }.to_string());
+            observed = Observed::Inconclusive(format!(
+                "a known failure has ended the run, in the property `{property}`"
+            ));
         }
         let now = self.timeline.time();
+        self.measure_load();
         self.timeline.observers.end_measures(&self.cluster, now);
         let mut measures = self.timeline.observers.take_measures();
         let mut seen = self.timeline.observers.take_observations(now);
+        seen.tables.extend(traffic_table(self.cluster.traffic()));
         if let Some(mut tracer) = self.timeline.observers.tracer.take() {
             tracer.report_bug(self.timeline.observers.deviation_count(&self.cluster));
             tracer.end(&self.cluster, now, self.view().begun_faults());
@@ -57,9 +66,27 @@ impl<S: System> Run<'_, S> {
         let mut notes = self.programs.exemption_notes();
         notes.extend(known.as_ref().map(|known| describe_known(&self.sentence_of(known))));
         seen.remarks.extend(notes.into_iter().map(Remark::Note));
+        if let Some(ended_at) = self.plan.starts_at.filter(|_| self.setup.scenario.script.is_some())
+        {
+            let mut counts = PropertyCounts::new(&SCRIPT);
+            counts.exercised(ended_at);
+            seen.tallies.push(counts);
+        }
         let mut outcome = self.view().outcome(observed, seen, measures);
+        outcome.time_line.extend(self.queue_watch.take().and_then(QueueWatch::into_row));
+        let guarantee = &self.timeline.observers.liveness.guarantee;
+        if guarantee.full_recovery.is_some_and(|recovery| !recovery.serves_each_client) {
+            note_stuck_client(&mut outcome, guarantee.calm_bound);
+        }
+        if self.has_script_given_up {
+            add_count(&mut outcome.counts, Outcome::SCRIPT_GAVE_UP, 1);
+        }
         for (pattern, is_matched) in known_failures {
-            add_count(&mut outcome.counts, &format!("{KNOWN_FAILURE}{pattern}"), is_matched.into());
+            add_count(
+                &mut outcome.counts,
+                &format!("{}{pattern}", Outcome::KNOWN_FAILURE),
+                is_matched.into(),
+            );
         }
         if let Some(known) = known
             && let Some(property) =
@@ -68,7 +95,23 @@ impl<S: System> Run<'_, S> {
             property.verdict = Finding::NotJudged;
             property.violated = 0;
         }
+        self.fail_expected_limit(&mut outcome);
         outcome
+    }
+
+    /// Makes a broken limit the failure of the run, if its scenario expects that.
+    fn fail_expected_limit(&self, outcome: &mut Outcome) {
+        let scenario = self.setup.scenario;
+        if outcome.observed == Observed::Held
+            && expects_broken_limit(scenario)
+            && let Some(reason) = broken_limit(scenario, outcome)
+        {
+            let failure = Failure::new(&LIMIT, reason);
+            let violation = Violation::new(failure, self.timeline.time(), outcome.events);
+            let shows_planted = self.setup.mutant.is_some_and(|bug| bug.is_caught_by(LIMIT.id));
+            outcome.observed = Observed::Stalled;
+            outcome.violation = Some(Violation { shows_planted, ..violation });
+        }
     }
 
     /// Returns the result of a run. A limit that ends it early does not hide a failure that was held back.
@@ -87,9 +130,7 @@ impl RunView<'_> {
         mut seen: Observations,
         measures: Accumulator,
     ) -> Outcome {
-        if !self.scenario.node_settings.is_empty() {
-            self.judge_liveness_of_mixed_nodes(&mut seen);
-        }
+        doubt_timers_of_mixed_nodes(&mut seen);
         for warning in unusable_kinds(self.system) {
             seen.remarks.push(Remark::Note(warning.message));
         }
@@ -108,15 +149,16 @@ impl RunView<'_> {
         let (idle_faults, mut caveats) = report.without_effect(now);
         caveats.splice(0..0, self.caveats(&report, &properties, &seen));
         caveats.extend(self.untested_parts(&report, &observed, &counts));
-        caveats.extend(caveats_of_checks(&seen.remarks, &observed));
+        caveats.extend(caveats_of_checks(&seen, &observed));
         let leader_lane = seen.highlights.leader_lane();
-        let summary = seen.highlights.take_summary(now);
+        let time_line = seen.highlights.take_summary(now);
+
         let (mut highlights, highlights_left_out, mut highlights_gap) = seen.highlights.take();
         if let Some(violation) = &violation {
             mark_violation(violation, &mut highlights, &mut highlights_gap);
         }
-        let curves = seen.curves.into_iter().chain(summary).collect();
         let mut outcome = Outcome {
+            revision: Outcome::REVISION,
             seed: self.seed,
             observed,
             fingerprint: seen.fingerprint,
@@ -129,6 +171,7 @@ impl RunView<'_> {
             idle_faults,
             counts,
             calm: self.calm_phase.cloned(),
+            focus: None,
             drawn: self.plan.random_choices.clone(),
             violation,
             highlights,
@@ -136,7 +179,9 @@ impl RunView<'_> {
             highlights_gap,
             lanes: seen.lanes,
             tables: seen.tables,
-            curves,
+            curves: seen.curves,
+            time_line,
+            measures: None,
             latency: Latency::default(),
             caveats,
         };
@@ -167,7 +212,9 @@ impl RunView<'_> {
         counts_of_checks: &[(&'static str, u64)],
     ) {
         outcome.latency = latency;
-        outcome.curves.extend(refusals.map(|points| TimeLineRow::Refused.curve(points)));
+        outcome
+            .time_line
+            .extend(refusals.map(|points| TimeLineRow { subject: RowSubject::Refused, points }));
         for (name, count) in counts {
             add_count(&mut outcome.counts, name, count);
         }
@@ -193,27 +240,7 @@ impl RunView<'_> {
                 measures.set(Reading::of_system(measure));
             }
         }
-        outcome.set_measures(&measures);
-    }
-
-    /// Judges the properties that are excused only because nodes differ in settings. A missed bound is no failure, because
-    /// correct nodes may refuse to work with a node that has other settings.
-    fn judge_liveness_of_mixed_nodes(&self, seen: &mut Observations) {
-        for property in self.system.properties() {
-            let id = property.id;
-            if property.kind != PropertyKind::Liveness
-                || !self.plan.is_claimed(self.system, &property)
-            {
-                continue;
-            }
-            if seen.waived_failures.remove(&id).is_none() {
-                seen.excused.retain(|excused| *excused != id);
-            } else {
-                seen.remarks.push(Remark::Untested(format!(
-                    "{id} was not met in time, which may be due to `node_settings`; to see why, set `expect.observed` to `stalled`"
-                )));
-            }
-        }
+        outcome.measures = Some(measures);
     }
 
     fn begun_faults(&self) -> Vec<TracedFault> {
@@ -247,14 +274,14 @@ impl RunView<'_> {
         let broken =
             self.broken_clock(&report, &failure).or_else(|| self.unworkable_settings(&failure));
         let id = failure.property.id;
-        let shows_planted = self.system.planted_bug().is_some_and(|mutant| mutant.is_caught_by(id));
-        Violation { faults, broken, shows_planted, ..describe_violation(failure, at, event) }
+        let shows_planted = self.system.planted_bug().is_some_and(|bug| bug.is_caught_by(id));
+        Violation { faults, broken, shows_planted, ..Violation::new(failure, at, event) }
     }
 
     /// Returns the counts of the observers, the clients and the planted bug of the host, by name.
     fn all_counts(&self, observed: &Observed, seen: &mut Observations) -> BTreeMap<String, u64> {
         let mut counts = std::mem::take(&mut seen.counts);
-        if self.system.profile().waits_until_ready {
+        if self.system.profile().waits_until_ready || self.scenario.script.is_some() {
             match self.plan.starts_at {
                 Some(time) => add_count(&mut counts, Outcome::MS_UNTIL_READY, time.0 / 1_000_000),
                 None => add_count(&mut counts, Outcome::NEVER_READY, 1),
@@ -265,7 +292,7 @@ impl RunView<'_> {
         if let Some(operator) = self.operator.filter(|it| it.completed_count > 0) {
             add_count(&mut counts, Members::COUNT, operator.completed_count);
         }
-        if !self.system.needs_clients() {
+        if !self.system.description().needs_clients {
             add_count(&mut counts, CLIENTS, 0);
         }
         for (name, count) in self.cluster.rare_path_counts() {
@@ -292,25 +319,38 @@ impl RunView<'_> {
         let scenario = self.scenario;
         let has_break = self.fault_states.iter().any(|state| state.fell_into_break);
         let random_faults = if has_break {
-            Untested::Check { reason: crate::outcome::stored_text::IN_BREAK }
+            Caveat::tested_too_little(IN_BREAK)
         } else {
-            Untested::RandomFaults
+            let what = "no random fault had an effect; make `chaos.for` longer, or allow more `chaos.kinds`";
+            Caveat::untested(Untested::RandomFaults, what)
         };
-        let parts = [
-            (random_faults, scenario.chaos.is_some() && !report.has_random_effect(scenario)),
-            (Untested::PlantedBug, counts.get(DEVIATIONS) == Some(&0)),
-        ];
         let can_pass =
             *observed == Observed::Held && scenario.expect.observed == ExpectedResult::Held;
         if !can_pass {
             return Vec::new();
         }
-        let untested = parts.into_iter().filter(|(_, is_untested)| *is_untested);
-        let untested = untested.map(|(part, _)| part.caveat());
-        let mut caveats = Vec::from_iter(untested.chain(self.idle_changes()));
+        let mut caveats = Vec::new();
+        if scenario.chaos.is_some() && !report.has_random_effect(scenario) {
+            caveats.push(random_faults);
+        }
+        if counts.get(DEVIATIONS) == Some(&0) {
+            let what = "the planted bug never acted, so the run does not test it";
+            caveats.push(Caveat::untested(Untested::PlantedBug, what));
+        }
+        caveats.extend(self.idle_changes());
+        if let RarePaths::Listed(names) = scenario.rare_paths() {
+            let reached = Vec::from_iter(rare_paths_in(counts).map(|(name, _)| name));
+            for name in names.iter().filter(|name| !reached.contains(&name.as_str())) {
+                let hint =
+                    suggest_name(name, "rare paths that it reached", reached.iter().copied());
+                let hint = hint.map_or(String::new(), |hint| format!("; {hint}"));
+                let what = format!("the run never reached the rare path `{name}`{hint}");
+                caveats.push(Caveat::untested(Untested::RarePath, what));
+            }
+        }
         if counts.get(DEVIATIONS) > Some(&0) {
             let what = "the planted bug has acted, but no check has caught it".to_owned();
-            caveats.push(Caveat { at_ns: 0, what, ends_claims: false, kinds: Vec::new() });
+            caveats.push(Caveat::note(what));
         }
         caveats
     }
@@ -327,6 +367,7 @@ impl RunView<'_> {
             at_ns: at.0,
             what: format!("{why}: from then on the system claims nothing, and nothing is judged"),
             ends_claims: true,
+            untested: None,
         });
         let without_quorum_since = self.calm_obstacle.and(self.calm_since);
         let reason = match (self.calm_obstacle, &self.scenario.calm.healed) {
@@ -340,6 +381,7 @@ impl RunView<'_> {
             at_ns: at.0,
             what: format!("{reason}: so the calm phase required no service"),
             ends_claims: false,
+            untested: None,
             kinds: report.listed_damage(),
         });
         let waived_failures = seen.waived_failures.iter().map(|(property, at)| Caveat {
@@ -348,6 +390,7 @@ impl RunView<'_> {
                 "{property} failed, but the system does not claim that it holds under these faults"
             ),
             ends_claims: false,
+            untested: None,
             kinds: self.plan.untolerated_kinds.clone(),
         });
         let caveats = claims_ended.into_iter().chain(no_service).chain(waived_failures);
@@ -388,27 +431,57 @@ impl RunView<'_> {
     }
 }
 
-fn caveats_of_checks(remarks: &[Remark], observed: &Observed) -> Vec<Caveat> {
+/// Turns the bounds that checks have seen missed into doubts, if nodes differ in settings.
+fn doubt_timers_of_mixed_nodes(seen: &mut Observations) {
+    for id in &seen.doubted {
+        let has_failed = seen.failure.as_ref().is_some_and(|(it, _)| it.property.id == *id);
+        if seen.waived_failures.remove(id).is_some() && !has_failed {
+            seen.excused.push(id);
+            seen.remarks.push(Remark::Untested(format!(
+                "{id} was not met in time, which may be due to `node_settings`; to see why, set `expect.observed` to `stalled`"
+            )));
+        }
+    }
+}
+
+/// Names a client that was stuck at the end of the faults, in a system that does not promise a result to each.
+fn note_stuck_client(outcome: &mut Outcome, bound: Span) {
+    let Some(measures) = &outcome.measures else { return };
+    let outage_ns = measures.get(LONGEST_OUTAGE.name).map_or(0, |outage| outage.value);
+    let is_stuck =
+        |wait: &Reading| wait.is_open && wait.value > outage_ns.saturating_add(bound.as_nanos());
+    if outcome.observed == Observed::Held && measures.get(LONGEST_WAIT.name).is_some_and(is_stuck) {
+        let what = "one client waited for longer than a recovery may take while others were served, which this system allows; \
+                    to forbid it, limit `longest_wait`";
+        outcome.caveats.push(Caveat::untested(Untested::Wait { has_proof: true }, what));
+    }
+}
+
+fn caveats_of_checks(seen: &Observations, observed: &Observed) -> Vec<Caveat> {
     let mut caveats = Vec::new();
-    for remark in remarks {
+    for remark in &seen.remarks {
         let caveat = match remark {
-            Remark::Note(text) => {
-                Caveat { at_ns: 0, what: text.clone(), ends_claims: false, kinds: Vec::new() }
-            }
+            Remark::Note(text) => Caveat::note(text.clone()),
             // A failure may end a wait whose beginning had an excuse.
             Remark::Excused(..) if matches!(observed, Observed::Stalled | Observed::Violated) => {
                 continue;
             }
-            Remark::Excused(since, text) => {
-                Caveat { at_ns: since.0, what: text.clone(), ends_claims: false, kinds: Vec::new() }
-            }
+            Remark::Excused(wait) if seen.excused.contains(&wait.property) => continue,
+            Remark::Excused(wait) => Caveat {
+                at_ns: wait.since.0,
+                ..Caveat::untested(Untested::Wait { has_proof: wait.has_proof }, &wait.text)
+            },
             Remark::Untested(reason) if *observed == Observed::Held => {
-                Untested::Check { reason }.caveat()
+                Caveat::tested_too_little(reason)
             }
-            Remark::Suspicion(reason) if *observed == Observed::Held => {
-                Untested::Suspicion { reason }.caveat()
+            Remark::Suspicion(reason) if *observed == Observed::Held => Caveat::untested(
+                Untested::Suspicion,
+                format!("the system may be at fault: {reason}"),
+            ),
+            Remark::LoadNotCarried(reason) if *observed == Observed::Held => {
+                Caveat::untested(Untested::Load, reason)
             }
-            Remark::Untested(_) | Remark::Suspicion(_) => continue,
+            Remark::Untested(_) | Remark::Suspicion(_) | Remark::LoadNotCarried(_) => continue,
         };
         // A summary counts each caveat as one run.
         if !caveats.contains(&caveat) {
@@ -442,24 +515,6 @@ fn property_outcomes(seen: &Observations) -> Vec<PropertyOutcome> {
         outcome => outcome,
     };
     tallies.iter().map(judge).collect()
-}
-
-/// Describes a failure, without the faults that may have caused it.
-pub(crate) fn describe_violation(failure: Failure, at: TrueTime, event: u64) -> Violation {
-    let failure = failure.into_inner();
-    Violation {
-        invariant: failure.property.id.to_owned(),
-        name: failure.property.name.to_owned(),
-        formula: failure.property.formula.to_owned(),
-        what: failure.what,
-        evidence: failure.evidence,
-        at_ns: at.0,
-        event,
-        nodes: failure.nodes.iter().map(|node| node.0).collect(),
-        faults: Vec::new(),
-        broken: None,
-        shows_planted: false,
-    }
 }
 
 /// Returns the faults as they were at the time `at`. A run goes on after a failure that a check holds back.
@@ -538,34 +593,5 @@ pub(crate) fn property_outcome(
         last_exercised_ns: counts.last_exercised.map(|at| at.0),
         took_ns: counts.took.map(Span::as_nanos),
         bound_ns: counts.bound.map(Span::as_nanos),
-    }
-}
-
-/// Returns the outcome of a run that could not begin.
-pub(crate) fn undeployable_outcome(seed: u64, mistakes: &[Mistake]) -> Outcome {
-    let reason = format!("the scenario cannot be deployed: {}", join_mistakes(mistakes));
-    Outcome {
-        seed,
-        observed: Observed::Inconclusive(reason),
-        fingerprint: FingerprintHasher::new().fingerprint(),
-        virtual_ns: 0,
-        events: 0,
-        properties: Vec::new(),
-        faults: Vec::new(),
-        scripted: Vec::new(),
-        unread_settings: Vec::new(),
-        idle_faults: Vec::new(),
-        counts: BTreeMap::new(),
-        calm: None,
-        drawn: Vec::new(),
-        violation: None,
-        highlights: Vec::new(),
-        highlights_left_out: 0,
-        highlights_gap: 0,
-        lanes: Vec::new(),
-        tables: Vec::new(),
-        curves: Vec::new(),
-        latency: Default::default(),
-        caveats: Vec::new(),
     }
 }

@@ -5,12 +5,13 @@
 //! So the first fresh run usually ends the comparison.
 
 use crate::cluster::clock::TrueTime;
-use crate::liveness::Measurement;
-use crate::outcome::{Observed, Outcome};
+use crate::liveness::{Measurement, ServiceGuarantee};
+use crate::outcome::Observed;
 use crate::run::latency::Outage;
-use crate::run::trials::Fork;
-use crate::scenario::{CalmPhase, Duration, Fault, Scenario};
-use crate::system::FullRecovery;
+use crate::run::reference::{Comparison, Damage, RunReference, undisturbed};
+use crate::run::{Run, shortest_outage};
+use crate::scenario::{Fault, Scenario};
+use crate::system::{FullRecovery, System};
 use interregnum_core::Span;
 use std::ops::Range;
 
@@ -20,40 +21,90 @@ const RATE_FACTOR: u64 = 2;
 /// Its failover may take this many times as long as that of a fresh cluster.
 const OUTAGE_FACTOR: u64 = 3;
 
+/// No shorter failover is damage. One repeated message can take this long, and all fresh runs may lack that by chance.
+const MIN_OUTAGE: Span = Span::secs(1);
+
 /// Rates are compared only if a fresh cluster serves so many calls in the same time. Fewer are a matter of chance.
 const MIN_CALLS: u64 = 30;
 
 /// The name under which a run counts the calls that were served while its network still lost messages.
 pub(crate) const SERVED_UNDER_LOSS: &str = "served_under_loss";
 
-/// Runs a scenario with a seed. Returns `None` if the run is cancelled.
-pub(crate) type RunFresh<'r> = dyn Fn(&Scenario, u64, Fork) -> Option<Outcome> + 'r;
-
 /// The service of one run long after its faults, and all that is needed to compare it.
-pub(crate) struct Comparison {
+struct FreshComparison {
     /// It has the network of the run, which may differ from that of the file.
-    pub(crate) scenario: Scenario,
-    pub(crate) seed: u64,
-    pub(crate) fresh_runs: u64,
-    pub(crate) recovery: FullRecovery,
+    scenario: Scenario,
+    seed: u64,
+    fresh_runs: u64,
+    recovery: FullRecovery,
     /// The time that a start or a recovery may take.
-    pub(crate) bound: Span,
-    /// The length of the shortest outage that runs record.
-    pub(crate) shortest_outage: Span,
-    pub(crate) measured: Measurement,
+    bound: Span,
+    /// The length from which runs record each wait as an outage.
+    shortest_outage: Span,
+    measured: Measurement,
 }
 
-impl Comparison {
-    /// Describes the way in which the measured cluster is much worse than a fresh one, if it is.
-    pub(crate) fn find_damage(&self, run: &RunFresh<'_>) -> Option<String> {
+impl<S: System> Run<'_, S> {
+    /// Fails the run if the cluster was much worse than a fresh one, long after its faults.
+    #[cold]
+    pub(super) fn compare_with_fresh_cluster(&mut self) {
+        let is_under_load = self.is_under_load();
+        let observers = &mut self.timeline.observers;
+        let scenario = self.setup.scenario;
+        let is_comparable = self.calm_since.is_some()
+            && !is_under_load
+            && observers.is_judging()
+            && scenario.node_settings.is_empty();
+        if !is_comparable {
+            return;
+        }
+        let ServiceGuarantee {
+            property: Some(property), full_recovery: Some(recovery), bound, ..
+        } = observers.liveness.guarantee
+        else {
+            return;
+        };
+        if recovery.is_stated && !self.system.description().needs_clients {
+            return;
+        }
+        let Some(measured) = observers.liveness.aftermath() else {
+            // Most runs with random faults are too short for a comparison, so only listed ones get the note.
+            if recovery.is_stated && scenario.chaos.is_none() && !scenario.faults.is_empty() {
+                observers.report.note(format!(
+                    "the run was not compared with a fresh cluster; that needs more than {} without faults before the calm \
+                     phase, so make `duration` longer; a run that loses data is never compared",
+                    recovery.within
+                ));
+            }
+            return;
+        };
+        let comparison = FreshComparison {
+            scenario: Scenario { network: self.plan.network.clone(), ..scenario.clone() },
+            seed: self.seed,
+            fresh_runs: self.profile.fresh_runs,
+            recovery,
+            bound,
+            shortest_outage: shortest_outage(self.system, self.setup),
+            measured,
+        };
+        self.compare(property, Box::new(comparison));
+    }
+}
+
+impl Comparison for FreshComparison {
+    fn find_damage(&self, run: &RunReference<'_>) -> Damage {
         // If a fresh cluster fails itself, other seeds find that failure with a simpler story.
         let run_that_holds = |scenario: &Scenario, seed, fork| {
             run(scenario, seed, fork).filter(|outcome| outcome.observed == Observed::Held)
         };
-        self.compare_rate(&run_that_holds).or_else(|| self.compare_failover(&run_that_holds))
+        let damage =
+            self.compare_rate(&run_that_holds).or_else(|| self.compare_failover(&run_that_holds));
+        damage.map_or(Damage::None, Damage::Found)
     }
+}
 
-    fn compare_rate(&self, run: &RunFresh<'_>) -> Option<String> {
+impl FreshComparison {
+    fn compare_rate(&self, run: &RunReference<'_>) -> Option<String> {
         let Measurement { period, served_count, .. } = &self.measured;
         let length = period.end.since(period.start);
         let duration = length.min(self.bound);
@@ -89,7 +140,7 @@ impl Comparison {
         ))
     }
 
-    fn compare_failover(&self, run: &RunFresh<'_>) -> Option<String> {
+    fn compare_failover(&self, run: &RunReference<'_>) -> Option<String> {
         let probed = self.measured.period.end..self.measured.probed_until?;
         let outage = self.measured.outage;
         let mut longest = self.shortest_outage;
@@ -98,7 +149,7 @@ impl Comparison {
         let length = probed.end.since(probed.start).min(outage.times(2) + self.bound);
         let at = self.bound.mul_div_ceil(1, 2);
         for number in 0..self.fresh_runs {
-            if outage <= longest.times(OUTAGE_FACTOR) {
+            if outage <= longest.times(OUTAGE_FACTOR).max(MIN_OUTAGE) {
                 return None;
             }
             let probe = Fault::power_loss(self.recovery.probed_node(number)).at(at);
@@ -127,35 +178,22 @@ impl Comparison {
     }
 
     fn scenario_with(&self, faults: Vec<Fault>, duration: Span) -> Scenario {
-        let mut scenario = Scenario {
-            faults,
-            chaos: None,
-            duration: Some(Duration(duration)),
-            calm: CalmPhase::default(),
-            ..self.scenario.clone()
-        };
-        // A rare path may be slow, and that is no damage.
-        scenario.set_rare_paths(self.scenario.rare_paths());
-        scenario.clear_repetitions();
+        let mut scenario = Scenario { faults, ..undisturbed(&self.scenario, duration) };
         slow_down_near_links(&mut scenario);
-        scenario.edit_members(|members| {
-            members.changes.clear();
-            members.random = 0;
-        });
         scenario
     }
 }
 
 /// Makes all links as slow as the slowest ones. After a failover, clients and leaders may rightly stay at a far site.
 fn slow_down_near_links(scenario: &mut Scenario) {
-    let Some(table) = scenario.delay_table() else { return };
+    let Some(table) = scenario.network.delay_table() else { return };
     let mut slowest = table.usual;
-    for links in &table.between {
-        if links.delay.mean.0 > slowest.mean.0 {
-            slowest = links.delay;
+    for delay in table.between.iter().filter_map(|links| links.delay) {
+        if delay.mean.0 > slowest.mean.0 {
+            slowest = delay;
         }
     }
-    scenario.set_delay_table(None);
+    scenario.network.set_delay_table(None);
     scenario.network.delay = slowest;
 }
 
@@ -179,7 +217,7 @@ mod tests {
         }))
         .unwrap();
         slow_down_near_links(&mut scenario);
-        assert!(scenario.delay_table().is_none());
+        assert!(scenario.network.delay_table().is_none());
         assert_eq!(scenario.network.delay.min.0, Span::millis(40));
     }
 }

@@ -4,6 +4,7 @@ use super::conclude::tallies;
 use crate::check::{Check, PropertyCounts, SufficientSets, View};
 use crate::liveness::{EachClientServed, Liveness, RequiredNodes, ServiceGuarantee, UnderSlowness};
 use crate::scenario::{Fault, Ratio};
+use crate::system::staging::{bound_of_other_settings, nodes_with_equal_settings};
 use crate::system::{NodeKind, Setup, Slowness, System};
 use interregnum_core::{NodeSet, Span};
 
@@ -17,7 +18,8 @@ pub(super) fn liveness<'r, S: System>(
     system: &'r S,
     setup: &'r Setup<'r, S>,
     checks: &[Box<dyn Check<S::Process>>],
-    (network_loss, seed): (Ratio, u64),
+    network_loss: Ratio,
+    seed: u64,
 ) -> Liveness<'r, S::Process> {
     let full_recovery = system.recovers_fully(setup);
     let stated = full_recovery.filter(|recovery| recovery.is_stated);
@@ -27,13 +29,19 @@ pub(super) fn liveness<'r, S: System>(
     let is_of_service =
         |counts: &PropertyCounts| property.is_some_and(|it| it.id == counts.property.id);
     let bound_of_checks = tallies(checks).into_iter().find(is_of_service).and_then(|it| it.bound);
+    let of_settings = bound_of_other_settings(system, setup);
     let guarantee = ServiceGuarantee {
         property,
         bound,
         calm_bound: bound.max(bound_of_checks.unwrap_or_default()),
         under_slowness: Box::new(|faults| under_slowness(system, setup, faults)),
-        allowance: Box::new(|view, delays| {
-            reported_allowance::<S>(view).min(system.longest_allowance(setup, delays))
+        allowance: Box::new(move |view, delays| {
+            reported_allowance::<S>(view).min(system.longest_allowance(setup, delays)) + of_settings
+        }),
+        equal_settings: Box::new(|view| {
+            nodes_with_equal_settings(setup.scenario, |node, index| {
+                view.has_read_settings(node, index)
+            })
         }),
         full_recovery,
         awaits_relapse: full_recovery.is_some()
@@ -42,11 +50,18 @@ pub(super) fn liveness<'r, S: System>(
         awaits_service: S::awaits_service,
         has_local_clients: system.membership().is_some_and(|it| it.has_local_clients()),
     };
+    let possible_members = setup.scenario.possible_members();
     let required_nodes =
         move |view: View<'_, S::Process>, sets: &[NodeSet], unsteady| RequiredNodes {
             serving: match system.membership() {
                 Some(membership) if !sets.is_empty() => {
-                    sets.iter().map(|set| membership.core_of(*set, view)).collect()
+                    let mut serving = Vec::new();
+                    if !system.description().node_kinds.is_empty() {
+                        serving = serving_sets(system, setup, unsteady, view);
+                        serving.retain(|it| it.among.intersection(possible_members).is_empty());
+                    }
+                    serving.extend(sets.iter().map(|set| membership.core_of(*set, view)));
+                    serving
                 }
                 _ => serving_sets(system, setup, unsteady, view),
             },
@@ -62,11 +77,16 @@ pub(super) fn each_client_check<S: System>(
     guarantee: &ServiceGuarantee<'_, S::Process>,
 ) -> Option<Box<dyn Check<S::Process>>> {
     guarantee.full_recovery.filter(|recovery| recovery.serves_each_client)?;
-    let kinds = system.node_kinds();
+    let kinds = system.description().node_kinds;
     let has_several_kinds = kinds.iter().filter(|kind| !kind.is_service).count() > 1;
-    let are_clients_nodes = system.has_local_calls() && has_several_kinds;
-    let promise = (guarantee.property?, guarantee.calm_bound);
-    Some(Box::new(EachClientServed::new(promise, S::awaits_service, are_clients_nodes)))
+    let are_clients_nodes = system.hosting().has_local_calls && has_several_kinds;
+    let property = guarantee.property?;
+    Some(Box::new(EachClientServed::new(
+        property,
+        guarantee.calm_bound,
+        S::awaits_service,
+        are_clients_nodes,
+    )))
 }
 
 /// Returns the sets of which a core needs one each.
@@ -76,8 +96,8 @@ fn serving_sets<S: System>(
     unsteady: NodeSet,
     view: View<'_, S::Process>,
 ) -> Vec<SufficientSets> {
-    let serving = system.serving_without(setup, unsteady, view);
-    let mut kinds = system.node_kinds();
+    let serving = system.serving(setup, unsteady, view);
+    let mut kinds = system.description().node_kinds.to_vec();
     if kinds.is_empty() {
         return vec![serving];
     }

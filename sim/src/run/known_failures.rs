@@ -1,12 +1,10 @@
 //! Recognises the failures that the user has set aside, and keeps them from hiding others.
 
 use super::Run;
-use super::conclude::describe_violation;
 use crate::check::Failure;
 use crate::cluster::clock::TrueTime;
 use crate::outcome::{Observed, Violation};
 use crate::system::{NodeKind, System};
-use interregnum_core::Span;
 use std::collections::BTreeMap;
 
 /// What the patterns of a programs file say about a run.
@@ -31,7 +29,8 @@ impl<S: System> Run<'_, S> {
             return known;
         }
         let now = self.timeline.time();
-        for failure in self.timeline.observers.further_failures(&self.cluster, now) {
+        self.timeline.observers.judge_so_far(&self.cluster, now);
+        for failure in std::mem::take(&mut self.timeline.observers.report.later_failures) {
             // A check may have held it back, and patterns see the lines of its own moment.
             let latest_evidence = failure.evidence.iter().map(|evidence| evidence.at_ns).max();
             if self.is_known(&failure, latest_evidence.map_or(now, TrueTime)) {
@@ -52,7 +51,7 @@ impl<S: System> Run<'_, S> {
     }
 
     fn match_patterns(&self, failure: &Failure, at: TrueTime) -> KnownFailures {
-        let violation = describe_violation(failure.clone(), at, 0);
+        let violation = Violation::new(failure.clone(), at, 0);
         let match_sentence = |sentence: &str| {
             self.programs.match_known_failures(Some(&message_of(&violation, sentence)))
         };
@@ -69,20 +68,17 @@ impl<S: System> Run<'_, S> {
 
     /// Returns the sentence of a failure with the names that reports give to the nodes.
     pub(super) fn sentence_of(&self, violation: &Violation) -> String {
-        let hosts = BTreeMap::from_iter(NodeKind::host_names(&self.view().system.node_kinds()));
+        let hosts =
+            BTreeMap::from_iter(NodeKind::host_names(self.view().system.description().node_kinds));
         violation.describe(&|node| hosts.get(&node).cloned().unwrap_or_else(|| node.to_string()))
     }
 }
 
-/// Returns the text that a pattern of known failures sees. An earlier line of a program says nothing about its failure.
+/// Returns the text that a pattern of known failures sees.
 fn message_of(violation: &Violation, sentence: &str) -> String {
     let mut message = format!("{}: {sentence}", violation.invariant);
-    for line in violation.last_lines() {
-        if let Some((at, _, text)) = line.parts()
-            && (at + Span::secs(1)).as_nanos() >= violation.at_ns
-        {
-            message += &format!("\n{text}");
-        }
+    for text in violation.recent_lines() {
+        message += &format!("\n{text}");
     }
     message
 }

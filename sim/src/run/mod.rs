@@ -5,8 +5,11 @@
 //! | `timeline` | orders events by virtual time, and decides when messages and timers are due |
 //! | `faults` | begins, aims, ends and describes the planned faults |
 //! | `programs` | tells real programs what happens, and waits until they are ready |
+//! | `script` | lets a script drive the beginning of the run |
 //! | `trials`, `survey`, `lessons` | make the runs that prepare a run, and make a refused run again |
 //! | `guarantee`, `fresh_cluster` | tell the judge of liveness what the system promises, and compare its service with a fresh one |
+//! | `reference` | makes the runs that tell what is normal |
+//! | `queue_watch`, `carried_load`, `load_seeds` | watch the queues under load, judge that the load is carried again after a fault, and let swarms test that |
 //! | `operator` | changes the members |
 //! | `calm_phase` | ends the faults and heals enough nodes, so that liveness can be judged |
 //! | `imitation` | gives state machines the random faults of real servers |
@@ -16,7 +19,9 @@
 //! | `view` | hides the type of the system from the code that only reads a run |
 //! | `rerun` | executes a recording of real processes instead of a plan |
 
+pub(crate) mod budget;
 mod calm_phase;
+mod carried_load;
 pub(crate) mod conclude;
 pub(crate) mod faults;
 mod fresh_cluster;
@@ -25,12 +30,16 @@ mod imitation;
 mod known_failures;
 #[doc(hidden)]
 pub mod lessons;
+pub(crate) mod load_seeds;
 pub mod monitor;
 pub(crate) mod observers;
 mod operator;
 pub mod panics;
 pub(crate) mod programs;
+mod queue_watch;
+mod reference;
 pub(crate) mod rerun;
+mod script;
 mod survey;
 pub(crate) mod timeline;
 pub(crate) mod trials;
@@ -38,10 +47,12 @@ mod view;
 
 pub use crate::measure::latency;
 pub use crate::plan::time_until_calm;
+#[doc(hidden)]
+pub use carried_load::describe_queue;
 pub(crate) use fresh_cluster::SERVED_UNDER_LOSS;
 pub use observers::WALL_CLOCK_READ;
 
-use crate::check::common::PANIC;
+use crate::check::common::{PANIC, SCRIPT};
 use crate::check::{Check, Failure, View};
 use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::event::Client;
@@ -49,34 +60,36 @@ use crate::cluster::rare_paths::RarePathLedger;
 use crate::cluster::{
     ArrivedReply, Cluster, Connections, HostBug, PlantedHostBug, RealPrograms, Scheduler as _,
 };
-use crate::liveness::ServiceGuarantee;
 use crate::measure::latency::shortest_outage_in;
 use crate::measure::{Accumulator, Answer, Subject};
-use crate::outcome::stored_text::Statement;
+use crate::outcome::Cause;
 use crate::outcome::{Observed, Outcome};
 use crate::plan::Plan;
 use crate::plan::survey::Survey;
 use crate::record::trace::{Recorder, Tracer};
-use crate::run::monitor::{Cancelled, Monitor, NoMonitor};
+use crate::run::monitor::{Cancelled, Monitor};
 use crate::run::observers::Observers;
 use crate::run::panics::AttributedPanic;
 use crate::run::timeline::{OrderedLinks, ScheduledEvent, Timeline};
-use crate::scenario::{CalmPhase, Scenario};
+use crate::scenario::{CalmPhase, Rate};
+use crate::system::arrivals::{Arrivals, rate_of};
 use crate::system::configured::WithSetup;
 use crate::system::profile::Profile;
 use crate::system::staging::{self, StagedDeployment};
 use crate::system::{ClientAction, ClientContext, RunningWorkload, Setup, System, Workload};
 use calm_phase::CalmObstacle;
+use carried_load::LoadHistory;
 use faults::FaultState;
 use faults::targets::NodesAtSeam;
-use fresh_cluster::Comparison;
 use imitation::RoleHolders;
 use interregnum_core::{LocalTime, NodeId, NodeSet, Span};
 use operator::Operator;
 use programs::programs_of;
+use queue_watch::QueueWatch;
+use script::Playing;
 use std::any::Any;
+use std::ops::ControlFlow;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::task::Poll;
 
 /// The highest number of messages in flight. A run with more ends as inconclusive, before it exhausts the memory.
 const MAX_IN_FLIGHT: usize = 1 << 20;
@@ -87,7 +100,7 @@ const CANCEL_CHECK_INTERVAL: u64 = 1 << 10;
 /// The time between two looks at real programs that are still starting or stopping.
 const POLL_INTERVAL: Span = Span::millis(10);
 
-/// The time between two looks at real programs without clients. All of them may sleep through a limit.
+/// The time between two looks at the queues, or at real programs without clients. All of those may sleep through a limit.
 const TICK_INTERVAL: Span = Span::millis(100);
 
 /// The state of one run.
@@ -109,6 +122,14 @@ struct Run<'r, S: System> {
     role_holders: RoleHolders,
     /// `None` without `workload.members`.
     operator: Option<Operator>,
+    /// `None` unless a script drives the run at present.
+    script: Option<Playing<S::Process>>,
+    has_script_given_up: bool,
+    /// The rest of the scenario's `max_events`, and the time from which they count.
+    events_left: u64,
+    budget_since: TrueTime,
+    /// The events of the budgets that were spent and renewed.
+    earlier_events: u64,
     seed: u64,
     /// The time at which the calm phase began. `None` before that.
     calm_since: Option<TrueTime>,
@@ -118,6 +139,12 @@ struct Run<'r, S: System> {
     calm_obstacle: Option<CalmObstacle>,
     /// No fault begins before this time, because a command has asked for that.
     fault_break_ends_at: TrueTime,
+    /// The next time at which the run looks at its queues, and decides whether the rare paths are paused.
+    next_look_at: TrueTime,
+    rate: Option<Rate>,
+    /// `None` unless the run has a capacity or a rate.
+    queue_watch: Option<QueueWatch>,
+    load_history: LoadHistory,
     monitor: &'r dyn Monitor,
     /// True while workload code runs, so that a panic is attributed to it.
     is_workload_running: bool,
@@ -147,7 +174,7 @@ pub(crate) fn run<'r, S: System>(
     monitor: &'r dyn Monitor,
 ) -> Result<Outcome, Cancelled> {
     let folder = recorder.as_ref().and_then(|recorder| recorder.evidence_folder());
-    let folder = folder.filter(|_| Profile::of(system).saves_evidence);
+    let folder = folder.filter(|_| system.hosting().profile.saves_evidence);
     let collects_evidence = folder.is_some();
     if let Some(folder) = folder {
         programs_of(system).collect_evidence(folder);
@@ -159,17 +186,20 @@ pub(crate) fn run<'r, S: System>(
         Ok(run) => run,
         // `prepare` has already deployed this scenario without mistakes, so a second attempt fails only if the system
         // does not behave the same each time.
-        Err(mistakes) => return Ok(conclude::undeployable_outcome(seed, &mistakes)),
+        Err(mistakes) => return Ok(crate::outcome::undeployable_outcome(seed, &mistakes)),
     };
     if let Some((from, later_seed)) = fork {
         run.later_seed = later_seed;
         run.timeline.schedule(from, ScheduledEvent::Reseed);
     }
     run.collects_evidence = collects_evidence;
+    if let Some(normal) = reference::quiet_steps(system, setup) {
+        run.timeline.observers.measures.compare_steps_with(normal);
+    }
     run.run_with(Run::run_events)
 }
 
-/// Returns the threshold of outages: the shortest wait that a sound system does not cause without faults.
+/// Returns the shortest wait that a sound system does not cause without faults. It is an outage, whatever the latency.
 pub(crate) fn shortest_outage<S: System>(system: &S, setup: &Setup<'_, S>) -> Span {
     shortest_outage_in(setup.scenario).max(system.answers_within(setup))
 }
@@ -181,20 +211,23 @@ fn equip<S: System>(
     setup: &Setup<'_, S>,
     seed: u64,
 ) {
-    cluster.operating_system = system.operating_system().map(AssertUnwindSafe);
-    cluster.set_record_kind(S::record_kind);
-    if let Some(outputs) = system.program_outputs() {
+    cluster.operating_system = system.hosting().operating_system.cloned();
+    cluster.class_of = S::CLASSIFIER.message_class;
+    cluster.message_bytes = system.hosting().message_bytes;
+    cluster.set_record_kind(S::CLASSIFIER.record_kind);
+    if let Some(outputs) = system.hosting().program_outputs {
         cluster.program_outputs = outputs;
-        cluster.set_program_nodes(system.program_nodes(setup));
+        cluster.set_program_nodes(system.programs(setup).nodes);
     }
     cluster.seam_of_fact = programs_of(system).seams_of_facts();
     cluster.readiness = system.readiness(setup);
+    cluster.has_script = setup.scenario.script.is_some();
     let round_trip = setup.scenario.network.delay.mean.0.times(2).max(Span::millis(1));
     cluster.connections =
-        system.connection_news().map(|news| Connections::new(news, round_trip, seed));
+        system.hosting().connection_news.map(|news| Connections::new(news, round_trip, seed));
     cluster.rare_paths = RarePathLedger::new(&setup.scenario.rare_paths(), seed);
-    if let Some(mutant) = setup.mutant {
-        cluster.plant_bug(mutant.id);
+    if let Some(bug) = setup.mutant {
+        cluster.plant_bug(bug.id);
     }
     if let Some(host_bug) = setup.mutant.and_then(|mutant| HostBug::of(mutant.id)) {
         cluster.plant_host_bug(PlantedHostBug::new(host_bug, S::forged));
@@ -220,7 +253,7 @@ impl<'r, S: System> Run<'r, S> {
             configured.profile = &Profile::IMITATED_SERVERS;
         }
         let profile = configured.profile;
-        let plan = Plan::draw(&configured, (node_count, client_count), survey, seed);
+        let plan = Plan::draw(&configured, node_count, client_count, survey, seed);
         let clock = |node: NodeId| {
             let planned = plan.clocks.get(node.index()).cloned();
             planned.unwrap_or_else(|| (0, Clock::new(0, LocalTime(0))))
@@ -233,15 +266,14 @@ impl<'r, S: System> Run<'r, S> {
         cluster.set_planned_configs(planned_configs);
         equip(&mut cluster, system, setup, seed);
         let mut checks = system.checks(setup);
-        let liveness = guarantee::liveness(system, setup, &checks, (plan.network.loss, seed));
+        let liveness = guarantee::liveness(system, setup, &checks, plan.network.loss, seed);
         checks.extend(guarantee::each_client_check(system, &liveness.guarantee));
         let mut observers = Observers::new(checks, recorder.map(|to| Tracer::new(to, S::glance)));
         observers.measure(Accumulator::new(Subject {
             shortest_outage: shortest_outage(system, setup),
             longest_start: liveness.guarantee.bound,
-            settling: Span::secs(1).max(scenario.network.delay.longest().times(25)),
             has_clients: client_count > 0,
-            waits_until_ready: profile.waits_until_ready,
+            waits_until_ready: profile.waits_until_ready || scenario.script.is_some(),
             wanted_roles: observers.checks.iter().flat_map(|check| check.wanted_roles()).collect(),
         }));
         observers.judge_liveness(liveness);
@@ -250,9 +282,10 @@ impl<'r, S: System> Run<'r, S> {
             observers.liveness.set_members(operator.member_sets());
         }
         observers.report.excused = plan.excused_properties(&configured);
-        observers.ends_claims = S::ends_claims;
+        observers.report.doubted = plan.doubted_properties(&configured);
+        observers.ends_claims = S::CLASSIFIER.ends_claims;
         observers.story_line = programs_of(system).story_lines();
-        observers.parts = system.parts();
+        observers.parts = system.description().parts;
         if monitor.chronicle_slot().is_some() {
             observers.keep_chronicle(
                 system.storyteller(),
@@ -263,13 +296,15 @@ impl<'r, S: System> Run<'r, S> {
         let mut timeline =
             Timeline::new(seed, &cluster, client_count, &plan.network, &scenario.disks, observers);
         timeline.follow_delay_table(scenario, node_count);
-        timeline.class_of = S::message_class;
-        timeline.is_work = S::is_work;
-        timeline.seam_of = system.seam_finder();
-        timeline.has_local_calls = system.has_local_calls();
+        timeline.is_work = S::CLASSIFIER.is_work;
+        timeline.seam_of = system.hosting().seam_finder.unwrap_or(S::CLASSIFIER.seam);
+        timeline.has_local_calls = system.hosting().has_local_calls;
         let ordered_links = || OrderedLinks::new(plan.network.delay.longest());
-        let is_ordered = system.has_ordered_links() || profile.imitates_servers;
+        let is_ordered = system.hosting().has_ordered_links || profile.imitates_servers;
         timeline.ordered_links = is_ordered.then(ordered_links);
+        let rate = rate_of::<S>(scenario).map_err(|mistake| vec![mistake])?;
+        let mut clients = RunningWorkload::new(workload, seed);
+        clients.arrivals = rate.map(|rate| Arrivals::new(rate, client_count, seed));
         Ok(Self {
             system,
             setup,
@@ -280,15 +315,24 @@ impl<'r, S: System> Run<'r, S> {
             fault_states: plan.faults.iter().map(|_| FaultState::default()).collect(),
             at_seam: None,
             operator,
+            script: None,
+            has_script_given_up: false,
+            events_left: scenario.max_events,
+            budget_since: TrueTime::ZERO,
+            earlier_events: 0,
             plan,
             cluster,
             timeline,
-            clients: RunningWorkload::new(workload, seed),
+            clients,
             seed,
             calm_since: None,
             calm_phase: None,
             calm_obstacle: None,
             fault_break_ends_at: TrueTime::ZERO,
+            next_look_at: TrueTime::ZERO,
+            rate,
+            queue_watch: None,
+            load_history: LoadHistory::default(),
             monitor,
             is_workload_running: false,
             later_seed: seed,
@@ -315,28 +359,59 @@ impl<'r, S: System> Run<'r, S> {
     fn run_events(&mut self) -> Result<Observed, Cancelled> {
         if self.profile.waits_until_ready {
             self.start_programs();
-        } else {
-            self.schedule_plan();
-            self.cluster.start_cluster(&mut self.timeline);
-            // So far, faults have waited only for these starts.
-            self.cluster.stop_all_watching();
-            self.handle_pending_faults();
-            self.with_clients(|workload, context| workload.begin(context));
-        }
-        let mut events_left = self.setup.scenario.max_events;
-        while let Some(event) = self.timeline.next_event() {
-            if self.timeline.observers.failure.is_some() {
-                break;
+        } else if let Some(script) = self.system.hosting().script
+            && self.setup.scenario.script.is_some()
+        {
+            if let ControlFlow::Break(result) = self.play(script) {
+                return result;
             }
-            if events_left.is_multiple_of(CANCEL_CHECK_INTERVAL) {
-                if events_left == 0 {
-                    return Ok(Observed::Inconclusive(self.describe_event_limit()));
+        } else {
+            self.start();
+        }
+        if let Some(first) = self.timeline.next_event()
+            && let Some(limit) = self.handle_events(first)?
+        {
+            return Ok(Observed::Inconclusive(limit));
+        }
+        if self.awaits_comparison
+            && let Some(tracer) = &self.timeline.observers.tracer
+        {
+            tracer.end_attempt();
+            return Err(self.cancelled());
+        }
+        if self.timeline.observers.failure.is_none() {
+            self.follow_members();
+            let now = self.timeline.time();
+            self.programs.end_at(Span::nanos(now.0));
+            self.timeline.observers.finish(&self.cluster, now);
+        }
+        Ok(self.observed())
+    }
+
+    fn start(&mut self) {
+        self.schedule_plan();
+        self.cluster.start_cluster(&mut self.timeline);
+        // So far, faults have waited only for these starts.
+        self.cluster.stop_all_watching();
+        self.handle_pending_faults();
+        self.with_clients(|workload, context| workload.begin(context));
+    }
+
+    /// Handles this event, and then all others unless a script drives the run. Describes the limit that has ended the run, if any.
+    #[inline(never)]
+    fn handle_events(&mut self, mut event: ScheduledEvent) -> Result<Option<String>, Cancelled> {
+        let is_scripted = self.script.is_some();
+        while self.timeline.observers.failure.is_none() {
+            if self.events_left.is_multiple_of(CANCEL_CHECK_INTERVAL) {
+                if self.events_left == 0 && !self.renew_budget() {
+                    return Ok(Some(self.describe_event_limit()));
                 }
                 self.check_cancelled()?;
+                self.report_progress();
             }
-            events_left -= u64::from(event != ScheduledEvent::Tick);
+            self.events_left -= u64::from(event != ScheduledEvent::Tick);
             if self.cluster.in_flight_count() > MAX_IN_FLIGHT {
-                return Ok(Observed::Inconclusive(self.describe_message_limit()));
+                return Ok(Some(self.describe_message_limit()));
             }
             if (event == ScheduledEvent::End && !self.needs_overtime())
                 || self.is_settled()
@@ -354,38 +429,68 @@ impl<'r, S: System> Run<'r, S> {
             if self.profile.runs_commands {
                 self.grant_fault_break();
             }
+            if self.timeline.time() >= self.next_look_at {
+                self.look_around();
+            }
             let view = self.timeline.view(&self.cluster);
             self.timeline.observers.liveness.recheck_quorum(view);
+            if is_scripted {
+                break;
+            }
+            let Some(next) = self.timeline.next_event() else { break };
+            event = next;
         }
-        if self.awaits_comparison
-            && let Some(tracer) = &self.timeline.observers.tracer
-        {
-            tracer.end_attempt();
-            return Err(self.cancelled());
+        Ok(None)
+    }
+
+    #[cold]
+    fn look_around(&mut self) {
+        self.pause_rare_paths_while_judging();
+        let watches_queues = self.queue_watch.is_some() && self.calm_since.is_none();
+        if watches_queues {
+            self.look_at_queues();
         }
-        if self.timeline.observers.failure.is_none() {
-            self.follow_members();
-            let now = self.timeline.time();
-            self.programs.end_at(Span::nanos(now.0));
-            self.timeline.observers.finish(&self.cluster, now);
+        self.next_look_at = TrueTime::NEVER;
+        if watches_queues || !self.cluster.rare_paths.is_off() {
+            self.next_look_at = self.timeline.time().after(TICK_INTERVAL);
         }
-        Ok(match &self.timeline.observers.failure {
+    }
+
+    /// Keeps the rare paths off during a long wait, and while the service is compared with that of a fresh cluster.
+    fn pause_rare_paths_while_judging(&mut self) {
+        let now = self.timeline.time();
+        let paths = &mut self.cluster.rare_paths;
+        let liveness = &mut self.timeline.observers.liveness;
+        let has_long_wait = liveness.has_long_wait(now);
+        if has_long_wait && std::mem::take(&mut paths.has_taken) {
+            liveness.forgive_rare_paths(now);
+        }
+        paths.has_taken &= liveness.has_wait();
+        paths.is_paused = has_long_wait || liveness.is_measuring_aftermath(now);
+    }
+
+    fn observed(&self) -> Observed {
+        match &self.timeline.observers.failure {
             None => Observed::Held,
             Some((failure, _)) if failure.is_liveness_failure() => Observed::Stalled,
             Some(_) => Observed::Violated,
-        })
+        }
     }
 
     /// Schedules the faults and the calm phase. Their times count from now.
     fn schedule_plan(&mut self) {
         let start = self.timeline.time();
         self.plan.starts_at = Some(start);
+        self.limit_capacity();
         self.timeline.observers.measures.on_ready(start);
         self.plan.calm_at = start.after(self.plan.calm_at.since(TrueTime::ZERO));
         self.timeline.calm_at = self.plan.calm_at;
         for fault_index in self.view().order_of_faults() {
             let planned = &self.plan.faults[fault_index as usize];
             let begins_at = start.after(planned.fault.at.0);
+            if planned.is_scripted {
+                continue;
+            }
             if self.view().awaits_first_start(&planned.fault) {
                 self.begin_fault(fault_index);
             } else if begins_at < self.plan.calm_at {
@@ -440,12 +545,12 @@ impl<'r, S: System> Run<'r, S> {
     }
 
     fn cancelled(&self) -> Cancelled {
-        let at_ns = self.timeline.time().0;
+        let at = self.timeline.time();
         let events = self.timeline.observers.delivered_count();
-        Cancelled { at_ns, events }
+        Cancelled { at, events }
     }
 
-    /// Turns a panic into an observation if a machine panicked. A panic in a check or in the workload is passed on,
+    /// Turns a panic into an observation if a machine or a script panicked. A panic in a check or in the workload is passed on,
     /// because the run then says nothing about the system.
     fn handle_panic(&mut self, panic: Box<dyn Any + Send>) -> Observed {
         let message = panics::panic_message_with_place(&*panic);
@@ -460,11 +565,19 @@ impl<'r, S: System> Run<'r, S> {
         if panic.is::<AttributedPanic>() {
             resume_unwind(panic);
         }
-        let Some(process) = self.cluster.stepping_process() else { resume_unwind(panic) };
+        let Some(process) = self.cluster.stepping_process() else {
+            if self.script.is_none() {
+                resume_unwind(panic);
+            }
+            self.timeline
+                .observers
+                .replace_failure(Failure::new(&SCRIPT, message), self.timeline.time());
+            return Observed::Violated;
+        };
         self.cluster.count_rare_paths_before_panic(process);
-        let description =
-            Statement::Panic { process: &process.to_string(), message: &message }.to_string();
-        let mut failure = Failure::new(&PANIC, description.clone());
+        let mut failure =
+            Failure::caused_by(&PANIC, Cause::Panic { process: process.to_string(), message });
+        let description = failure.what.clone();
         failure.nodes.insert(process.node);
         // This replaces a failure that a check found in the same step, because the run cannot continue after a panic.
         self.timeline.observers.failure = Some((failure, self.timeline.time()));
@@ -478,7 +591,7 @@ impl<'r, S: System> Run<'r, S> {
         let limit = self.setup.scenario.max_events;
         let now = self.timeline.time();
         let delivered = self.timeline.observers.delivered_count();
-        let settings = self.system.beat_settings().join("` or `");
+        let settings = self.system.description().beat_settings.join("` or `");
         let served = self.timeline.observers.liveness.served_count;
         let is_busy = limit / served.max(1) < MIN_IDLE_EVENTS_PER_CALL;
         let advice = if settings.is_empty() || is_busy {
@@ -554,74 +667,20 @@ impl<'r, S: System> Run<'r, S> {
             ScheduledEvent::Reseed => self.reseed(),
             ScheduledEvent::AwaitPrograms => self.await_programs(),
             ScheduledEvent::Tick => self.tick(),
+            ScheduledEvent::Deadline => {}
         }
     }
 
     fn wake(&mut self, client: Client) {
+        if let Some(arrived_at) = self.clients.arrivals.as_mut().and_then(|it| it.begin(client)) {
+            self.timeline.observers.measures.on_arrival(client, arrived_at);
+        }
         match self.clients.fault_that_lets_read(client) {
             None => self.with_clients(|workload, context| workload.on_wake(client, context)),
             Some(fault_index) => {
                 self.cluster.record_fault_effect(fault_index);
                 self.with_clients(|workload, context| workload.on_wake_to_read(client, context));
             }
-        }
-    }
-
-    /// Fails the run if the cluster was much worse than a fresh one, long after its faults.
-    #[cold]
-    fn compare_with_fresh_cluster(&mut self) {
-        let now = self.timeline.time();
-        let observers = &mut self.timeline.observers;
-        let Setup { scenario, settings, load, mutant } = *self.setup;
-        let is_comparable = self.calm_since.is_some()
-            && observers.is_judging()
-            && scenario.node_settings.is_empty();
-        if !is_comparable {
-            return;
-        }
-        let ServiceGuarantee {
-            property: Some(property), full_recovery: Some(recovery), bound, ..
-        } = observers.liveness.guarantee
-        else {
-            return;
-        };
-        if recovery.is_stated && !self.system.needs_clients() {
-            return;
-        }
-        let Some(measured) = observers.liveness.aftermath() else {
-            // Most runs with random faults are too short for a comparison, so only listed ones get the note.
-            if recovery.is_stated && scenario.chaos.is_none() && !scenario.faults.is_empty() {
-                observers.report.note(format!(
-                    "the run was not compared with a fresh cluster; that needs more than {} without faults before the calm \
-                     phase, so make `duration` longer; a run that loses data is never compared",
-                    recovery.within
-                ));
-            }
-            return;
-        };
-        let comparison = Comparison {
-            scenario: Scenario { network: self.plan.network.clone(), ..scenario.clone() },
-            seed: self.seed,
-            fresh_runs: self.profile.fresh_runs,
-            recovery,
-            bound,
-            shortest_outage: shortest_outage(self.system, self.setup),
-            measured,
-        };
-        let damage = if self.profile.nests_runs {
-            comparison.find_damage(&|scenario, seed, fork| {
-                let setup = Setup { scenario, settings, load, mutant };
-                run(self.system, &setup, Survey::EMPTY, seed, fork, None, &NoMonitor).ok()
-            })
-        } else if let Poll::Ready(damage) = trials::compare_outside(comparison) {
-            damage
-        } else {
-            // A recorder cannot take back the lines of a calm phase that the comparison may cut off.
-            self.awaits_comparison = observers.tracer.is_some();
-            None
-        };
-        if let Some(description) = damage {
-            observers.fail(Failure::new(property, description), now);
         }
     }
 
@@ -645,9 +704,12 @@ impl<'r, S: System> Run<'r, S> {
     /// Delivers an answer to its client. The observers see the answer before the client's next actions.
     fn deliver_answer(&mut self, answer: &ArrivedReply<S::Process>) {
         let ArrivedReply { client, id, reply } = answer;
+        if client.is_of_script() && self.cluster.has_script {
+            return self.deliver_to_script(answer);
+        }
         let served = self
             .call_workload(|workload, context| workload.on_answer(*client, *id, reply, context));
-        self.timeline.observers.answer = match (served, S::is_answer(reply)) {
+        self.timeline.observers.answer = match (served, (S::CLASSIFIER.is_answer)(reply)) {
             (true, true) if self.clients.is_repeated_result => Answer::Repeats,
             (true, true) => Answer::Serves,
             (true, false) => Answer::Refuses,
@@ -656,6 +718,16 @@ impl<'r, S: System> Run<'r, S> {
         self.timeline.observers.liveness.result = self.clients.result;
         self.timeline.see_frequent(&self.cluster, &answer.to_event());
         self.carry_out_actions();
+    }
+
+    /// Such an answer is no service, because liveness is owed only to the workload.
+    #[cold]
+    fn deliver_to_script(&mut self, answer: &ArrivedReply<S::Process>) {
+        if let Some(script) = &mut self.script {
+            script.keep_reply(answer);
+        }
+        self.timeline.observers.answer = Answer::Postpones;
+        self.timeline.see(&self.cluster, &answer.to_event());
     }
 
     /// Runs workload code and carries out the actions that it requests.
@@ -688,6 +760,16 @@ impl<'r, S: System> Run<'r, S> {
                 ClientAction::Wake { client, after } => {
                     self.timeline.set_client_alarm(client, after)
                 }
+                ClientAction::Pause { client, usual } => {
+                    let now = self.timeline.time();
+                    let after = match &mut self.clients.arrivals {
+                        Some(arrivals) => {
+                            arrivals.assign(client, self.clients.is_served, usual, now)
+                        }
+                        None => usual,
+                    };
+                    self.timeline.set_client_alarm(client, after);
+                }
                 ClientAction::WaitsLonger { time } => {
                     let now = self.timeline.time();
                     self.timeline.observers.liveness.on_delay(now, time);
@@ -696,8 +778,3 @@ impl<'r, S: System> Run<'r, S> {
         }
     }
 }
-
-#[expect(deprecated, reason = "programs may still use the former names")]
-pub use crate::compat::run::duration;
-#[doc(hidden)]
-pub use crate::compat::run::moved::*;

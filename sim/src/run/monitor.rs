@@ -1,5 +1,6 @@
 //! Defines how callers watch and cancel runs.
 
+use crate::cluster::clock::TrueTime;
 use crate::outcome::Outcome;
 use crate::record::chronicle::Chronicle;
 use std::sync::{Mutex, PoisonError};
@@ -25,6 +26,9 @@ pub trait Monitor: Sync {
     /// Learns how many further seeds have been tried, because the seed of a scenario has not shown its expected failure.
     #[doc(hidden)]
     fn see_further_seeds(&self, _count: u64) {}
+
+    /// Learns the simulated time of a run after each million events, and the time at which its faults end.
+    fn see_long_run(&self, _now: TrueTime, _end: TrueTime) {}
 
     /// Shows a line about the progress of long work.
     fn show_progress(&self, _line: &str) {}
@@ -93,6 +97,10 @@ impl Monitor for Chronicler<'_> {
         self.monitor.show_progress(line);
     }
 
+    fn see_long_run(&self, now: TrueTime, end: TrueTime) {
+        self.monitor.see_long_run(now, end);
+    }
+
     fn chronicle_slot(&self) -> Option<&Mutex<Option<Chronicle>>> {
         Some(&self.chronicle)
     }
@@ -102,9 +110,7 @@ impl Monitor for Chronicler<'_> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cancelled {
     /// The virtual time at the cancellation.
-    pub at_ns: u64,
+    pub at: TrueTime,
     /// The number of events that had been delivered.
     pub events: u64,
 }
-
-pub use crate::compat::run::monitor::*;

@@ -2,7 +2,7 @@
 //! time line, the chronicle and the trace.
 
 use crate::check::assertions::AssertionCounts;
-use crate::check::{Check, Failure, Remark, Report, View};
+use crate::check::{Check, Failure, HighlightedFault, Remark, Report, View};
 use crate::check::{Curve, Highlight, HighlightKind, PropertyCounts, ReportTable, RoleLane};
 use crate::cluster::CrashedStep;
 use crate::cluster::clock::TrueTime;
@@ -12,8 +12,10 @@ use crate::cluster::{Cluster, ReachedAssertion, TraceMark};
 use crate::liveness::{Liveness, ServiceGuarantee};
 use crate::measure::latency::Outage;
 use crate::measure::{Accumulator, Answer, CALL_KINDS, Subject};
+use crate::plan::CALM_FAULT;
 use crate::record::chronicle::{Chronicle, Entry};
 use crate::record::highlights::Highlights;
+use crate::record::trace::RunPosition;
 use crate::record::trace::{Meaning, Tracer, describe_fault_start};
 use crate::run::fresh_cluster::SERVED_UNDER_LOSS;
 use crate::system::{EndOfClaims, Moments, Storyteller, Wording};
@@ -106,6 +108,7 @@ pub(super) struct Observations {
     /// The counts of the promises.
     pub(super) liveness_counts: Vec<PropertyCounts>,
     pub(super) excused: Vec<&'static str>,
+    pub(super) doubted: Vec<&'static str>,
     pub(super) claims_ended: Option<(TrueTime, EndOfClaims)>,
     pub(super) waived_failures: LiteMap<&'static str, TrueTime>,
     pub(super) remarks: Vec<Remark>,
@@ -287,7 +290,7 @@ impl<'r, M: Machine> Observers<'r, M> {
         let deviation_count = if self.tracer.is_some() { self.deviation_count(cluster) } else { 0 };
         if let Some(tracer) = &mut self.tracer {
             tracer.report_bug(deviation_count);
-            tracer.end_step(View::new(cluster, now), (cluster, process), due_at);
+            tracer.end_step(View::new(cluster, now), cluster, process, due_at);
         }
         if let Some(storyteller) = &mut self.storyteller
             && let Some(chronicle) = &mut self.chronicle
@@ -370,8 +373,8 @@ impl<'r, M: Machine> Observers<'r, M> {
 
     fn collect_demands(&mut self, view: View<'_, M>) {
         let Some(mut demands) = self.report.demands.take() else { return };
-        for demand in demands.drain(..) {
-            self.liveness.on_demand(demand, view, &mut self.report);
+        for (promise, demand) in demands.drain(..) {
+            self.liveness.on_demand(promise, demand, view, &mut self.report);
         }
         self.report.demands = Some(demands);
         self.note_broken_promise(view.now());
@@ -440,7 +443,7 @@ impl<'r, M: Machine> Observers<'r, M> {
         let view = View::new(cluster, now).of_answer(self.answer.is_result());
         match *event {
             Event::Asked { client, id, to, call } => {
-                let is_awaited = self.liveness.is_awaited(to, call, view);
+                let is_awaited = !client.is_of_script() && self.liveness.is_awaited(to, call, view);
                 self.measures.on_call(now, client, id, is_awaited);
                 if is_awaited && self.failure.is_none() {
                     self.liveness.on_call(to, view, &mut self.report);
@@ -591,8 +594,8 @@ impl<'r, M: Machine> Observers<'r, M> {
         }
     }
 
-    /// Returns all that the checks can hold against a run that has failed, besides that failure.
-    pub(super) fn further_failures(&mut self, cluster: &Cluster<M>, now: TrueTime) -> Vec<Failure> {
+    /// Lets the checks report all that they can hold against a run that ends early.
+    pub(super) fn judge_so_far(&mut self, cluster: &Cluster<M>, now: TrueTime) {
         for check in &mut self.checks {
             let view = View::new(cluster, now);
             let _time = PropertyTime::begin(NodeId(0), view);
@@ -600,7 +603,6 @@ impl<'r, M: Machine> Observers<'r, M> {
         }
         self.report.fail_on(self.liveness.held_back().cloned());
         self.collect_report(now);
-        take(&mut self.report.later_failures)
     }
 
     pub(super) fn replace_failure(&mut self, failure: Failure, now: TrueTime) {
@@ -618,6 +620,7 @@ impl<'r, M: Machine> Observers<'r, M> {
             tallies: Vec::new(),
             liveness_counts: take(&mut self.liveness.counts),
             excused: take(&mut self.report.excused),
+            doubted: take(&mut self.report.doubted),
             claims_ended: self.claims_ended,
             waived_failures: take(&mut self.waived_failures),
             remarks: take(&mut self.report.remarks),
@@ -692,8 +695,8 @@ impl<'r, M: Machine> Observers<'r, M> {
             Event::FaultEnded { index, kind } => {
                 (HighlightKind::FaultEnded, format!("fault {index}: {kind} ended"))
             }
-            Event::Calm { core } => {
-                (HighlightKind::Calm, format!("calm phase; healed nodes {core}"))
+            Event::Calm { healed } => {
+                (HighlightKind::Calm, format!("calm phase; healed nodes {healed}"))
             }
             _ => return,
         };
@@ -704,7 +707,14 @@ impl<'r, M: Machine> Observers<'r, M> {
             _ => description,
         };
         let node = process.map(|process| process.node.0);
-        self.highlights.keep(Highlight { at_ns: now.0, node, kind, what });
+        let fault = match *event {
+            Event::FaultBegan { index, kind, .. } | Event::FaultEnded { index, kind } => {
+                let number = (index != CALM_FAULT).then_some(index);
+                Some(HighlightedFault { number, kind: kind.to_owned() })
+            }
+            _ => None,
+        };
+        self.highlights.keep(Highlight { at_ns: now.0, node, kind, what, fault });
     }
 
     fn trace(&mut self, cluster: &Cluster<M>, now: TrueTime, event: &Event<'_, M>) {
@@ -714,7 +724,8 @@ impl<'r, M: Machine> Observers<'r, M> {
         let event_number = self.delivered_count();
         let deviation_count = self.deviation_count(cluster);
         let Some(tracer) = &mut self.tracer else { return };
-        let position = (event_number, now, self.fingerprint_hasher.fingerprint());
+        let fingerprint = self.fingerprint_hasher.fingerprint();
+        let position = RunPosition { event_count: event_number, now, fingerprint };
         let cause = take(&mut self.next_cause);
         let wording = || self.storyteller.as_ref().map_or(Wording::Plain, |it| it.wording(event));
         let meaning = Meaning { is_switching_off: self.is_switching_off, wording: &wording };

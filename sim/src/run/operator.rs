@@ -15,7 +15,7 @@ use crate::cluster::clock::TrueTime;
 use crate::cluster::event::CrashCause;
 use crate::cluster::rng::SeededRng;
 use crate::outcome::Caveat;
-use crate::outcome::stored_text::Untested;
+use crate::outcome::Untested;
 use crate::scenario::{MemberChange, Members, Scenario};
 use crate::system::{ChangeRequest, NodeKind, SufficientSets, System};
 use interregnum_core::{NodeSet, Span};
@@ -33,6 +33,8 @@ pub(super) struct Operator {
     pub(super) is_idle: bool,
     /// The spares that have never been members.
     spares: NodeSet,
+    /// The nodes of the kinds whose members are fixed.
+    other_kinds: NodeSet,
     /// The wanted members of each change that may still take effect, by its index among the planned faults.
     requested: LiteMap<u32, NodeSet>,
     /// The requests that ended with the latest change, each with the time until it is next repeated. The time doubles, so they
@@ -62,7 +64,9 @@ impl Operator {
             members,
             version: 0,
             is_idle: scenario.has_fixed_members(),
-            spares: NodeSet::first(scenario.cluster.nodes).difference(members),
+            spares: scenario.spares(),
+            other_kinds: NodeSet::first(scenario.cluster.nodes)
+                .difference(scenario.possible_members()),
             requested: LiteMap::new_vec(),
             outdated: LiteMap::new_vec(),
             latest: [NodeSet::EMPTY; 2],
@@ -97,7 +101,8 @@ impl Operator {
         &self,
         change: &MemberChange,
         leaving: NodeSet,
-        (min_count, mut rng): (u32, SeededRng),
+        min_count: u32,
+        mut rng: SeededRng,
         is_supported: &dyn Fn(ChangeRequest) -> bool,
     ) -> Result<NodeSet, String> {
         let unused = self.requested.values().fold(self.spares, |rest, to| rest.difference(*to));
@@ -155,7 +160,7 @@ impl<S: System> Run<'_, S> {
         });
         let min_count = if change.optional { self.plan.min_members } else { 1 };
         let is_supported = |request| membership.change_call(request).is_some();
-        let wanted = operator.wanted_members(change, leaving, (min_count, rng), &is_supported);
+        let wanted = operator.wanted_members(change, leaving, min_count, rng, &is_supported);
         let Some(operator) = &mut self.operator else { return };
         let to = match wanted {
             Ok(to) => to,
@@ -192,10 +197,10 @@ impl<S: System> Run<'_, S> {
         if let Some(call) = membership.change_call(request)
             && self.calm_since.is_none()
         {
-            for node in request.from.union(request.to).iter() {
+            for node in membership.callees(request, self.timeline.view(&self.cluster)).iter() {
                 operator.call_count = operator.call_count.wrapping_add(1);
-                let numbered = (operator.call_count, call.clone());
-                self.cluster.call_locally(node, numbered, &mut self.timeline);
+                let (nth, call) = (operator.call_count, call.clone());
+                self.cluster.call_locally(node, nth, call, &mut self.timeline);
             }
         }
         self.timeline
@@ -255,26 +260,29 @@ impl<S: System> Run<'_, S> {
 }
 
 impl RunView<'_> {
-    /// Returns the present members.
+    /// Returns the present members, and the nodes of all other kinds.
     pub(super) fn members(&self) -> NodeSet {
-        self.operator.map_or(self.cluster.computers(), |operator| operator.members)
+        self.operator.map_or(self.cluster.computers(), |it| it.members.union(it.other_kinds))
     }
 
     /// Returns the sets from which the calm phase must each heal one: those of the members, and those of each change that
     /// may still take effect. With fixed members, returns the system's own.
     pub(super) fn healable_sets(&self) -> Vec<SufficientSets> {
         let operator = self.operator.filter(|operator| !operator.is_idle);
+        let kinds = self.system.description().node_kinds;
         let Some(operator) = operator else {
-            let kinds = self.system.node_kinds();
             if kinds.is_empty() {
                 return vec![self.cluster.core()];
             }
-            return NodeKind::sufficient_sets(&kinds);
+            return NodeKind::sufficient_sets(kinds);
         };
         // After a change, the one node with links might not know yet that it is a member.
         let allows_hub = operator.completed_count == 0 && operator.requested.is_empty();
         let cores = operator.member_sets().into_iter().filter_map(|set| self.cluster.core_of(set));
-        cores.map(|core| SufficientSets { hub: core.hub && allows_hub, ..core }).collect()
+        let mut sets = NodeKind::sufficient_sets(kinds);
+        sets.retain(|sets| sets.among.is_subset(operator.other_kinds));
+        sets.extend(cores.map(|core| SufficientSets { hub: core.hub && allows_hub, ..core }));
+        sets
     }
 
     /// Returns a caveat for each listed change that was not completed, and for random ones if no fault explains that none was.
@@ -287,13 +295,15 @@ impl RunView<'_> {
             let is_open = operator.requested.contains_key(&index);
             let open = is_open.then_some("it was not complete at the end of the run");
             let reason = operator.failures.get(&index).map(String::as_str).or(open)?;
-            Some(Untested::Change { field: &format!("changes[{number}]"), reason }.caveat())
+            Some(idle_change(&format!("changes[{number}]"), reason))
         });
         let has_random = self.scenario.members().random > 0;
-        let random =
-            (has_random && operator.completed_count == 0 && !self.had_faults()).then(|| {
-                Untested::Change { field: "random", reason: "no change was completed" }.caveat()
-            });
+        let random = (has_random && operator.completed_count == 0 && !self.had_faults())
+            .then(|| idle_change("random", "no change was completed"));
         idle.chain(random).collect()
     }
+}
+
+fn idle_change(field: &str, reason: &str) -> Caveat {
+    Caveat::untested(Untested::Change, format!("workload.members.{field} had no effect: {reason}"))
 }

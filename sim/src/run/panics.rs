@@ -92,5 +92,3 @@ pub fn panic_message(panic: &(dyn Any + Send)) -> &str {
         .or_else(|| panic.downcast_ref::<&str>().copied())
         .unwrap_or("no message")
 }
-
-pub use crate::compat::run::panics::*;

@@ -5,14 +5,14 @@ use super::Run;
 use super::timeline::ScheduledEvent;
 use crate::cluster::real_programs::NodeAtCalm;
 use crate::cluster::{ProcessorTime, ProgramOutputs, RealPrograms};
+use crate::files::Loss;
 use crate::system::System;
 use interregnum_core::{DiskImage, DiskPlace, Machine, NodeId, NodeSet, Span};
-use interregnum_files::Loss;
 use std::path::Path;
 
 /// Returns the real programs of a system. A system without any gets an object that does nothing.
 pub(crate) fn programs_of<S: System>(system: &S) -> &dyn RealPrograms<S::Process> {
-    system.real_programs().unwrap_or(&NoPrograms)
+    system.hosting().real_programs.unwrap_or(&NoPrograms)
 }
 
 #[derive(Debug)]

@@ -7,19 +7,22 @@
 //! | [survey](crate::run::survey) | Random faults must outlast an election of real servers, and wait for events that occur. | about half of the time of the faults and a calm phase, once for each scenario and each role that is tried |
 //! | [rehearsal of seed 0](isolated) | Values that a tokio program sets only once must not depend on the first seed of the process. | one run for each test of tokio programs, or two if it is refused |
 //! | [rehearsal of the seed](isolated) | The first use of a `static` must not be part of a real run. The logs of `INTERREGNUM_LOG` come from such a run, too. | one run for each test of tokio programs, and one for its logs |
+//! | [quiet run](super::reference) | The measures of a job need its normal step. | 400 steps for each scenario of a job, or 16 for each seed that draws its settings |
 //! | [fresh cluster](super::fresh_cluster) | A system that recovers fully must be as good after its faults as without them. | usually two short runs, and at most 64, only after a long time without faults; a run of tokio programs or real programs may then be [made twice](compare_outside) |
+//! | [run without disturbances](super::carried_load) | A load that was carried before a fault must be carried again. | one run, only if the load was not carried |
+//! | [count of inputs](super::load_seeds) | Some seeds of a swarm make the nodes busy. | 20 s of virtual time for each such seed |
 //! | [further attempt](super::lessons) | A machine has learnt too late what it needed, such as the place of a spin loop. | at most eight runs, only after a refusal |
 
 use super::WALL_CLOCK_READ;
-use super::fresh_cluster::{Comparison, RunFresh};
 use super::lessons::Attempts;
 use super::monitor::Cancelled;
 use super::panics::{as_silent_as_here, with_silent_panics};
+use super::reference::{Comparison, Damage, RunReference, undisturbed};
 use crate::cluster::OperatingSystem;
 use crate::cluster::clock::TrueTime;
 use crate::outcome::Outcome;
 use crate::record::trace::Recorder;
-use crate::scenario::{Duration, Scenario};
+use crate::scenario::Scenario;
 use crate::system::configured::ConfiguredSystem;
 use crate::system::profile::Profile;
 use interregnum_core::Span;
@@ -51,15 +54,8 @@ pub(crate) fn reads_wall_clock(system: &dyn ConfiguredSystem, run: &RunVariant<'
     if !system.profile().tries_wall_clocks {
         return true;
     }
-    let scenario = Scenario {
-        faults: Vec::new(),
-        chaos: None,
-        explore: None,
-        choices: None,
-        duration: Some(Duration(CLOCK_TRIAL_TIME)),
-        max_events: MAX_CLOCK_TRIAL_EVENTS,
-        ..system.scenario().clone()
-    };
+    let mut scenario = undisturbed(system.scenario(), CLOCK_TRIAL_TIME);
+    scenario.max_events = MAX_CLOCK_TRIAL_EVENTS;
     match catch_unwind(AssertUnwindSafe(|| run(&scenario, CLOCK_TRIAL_SEED, None))) {
         Ok(Some(outcome)) => outcome.counts.contains_key(WALL_CLOCK_READ),
         // If a check or the workload panics here, the real run will report it.
@@ -81,15 +77,15 @@ pub(super) fn in_own_threads<T: Send>(run: &(dyn Fn() -> Option<T> + Sync)) -> O
     }
 }
 
-/// The state of a comparison with a fresh cluster, for a run that cannot make other runs in its own place.
+/// The state of a comparison with reference runs, for a run that cannot make other runs in its own place.
 #[derive(Default)]
 enum OutsideComparison {
     /// The run is a rehearsal or a survey, and needs no verdict.
     #[default]
     Skipped,
     Possible,
-    Requested(Box<Comparison>),
-    Made(Option<String>),
+    Requested(Box<dyn Comparison>),
+    Made(Damage),
 }
 
 thread_local! {
@@ -98,12 +94,12 @@ thread_local! {
 
 /// Returns the result of [`Comparison::find_damage`] for the run in this thread. If it is pending, [`isolated`] makes the
 /// comparison after this attempt. Another attempt follows if the cluster is damaged, or if this one has cancelled itself.
-pub(super) fn compare_outside(comparison: Comparison) -> Poll<Option<String>> {
+pub(super) fn compare_outside(comparison: Box<dyn Comparison>) -> Poll<Damage> {
     OUTSIDE_COMPARISON.with_borrow_mut(|state| match state {
-        OutsideComparison::Skipped => Poll::Ready(None),
+        OutsideComparison::Skipped => Poll::Ready(Damage::None),
         OutsideComparison::Made(damage) => Poll::Ready(damage.clone()),
         OutsideComparison::Possible | OutsideComparison::Requested(_) => {
-            *state = OutsideComparison::Requested(Box::new(comparison));
+            *state = OutsideComparison::Requested(comparison);
             Poll::Pending
         }
     })
@@ -113,10 +109,11 @@ pub(super) fn compare_outside(comparison: Comparison) -> Poll<Option<String>> {
 pub(crate) fn isolated<Message>(
     system: &dyn OperatingSystem<Message>,
     profile: &Profile,
-    (seed, fork): (u64, Fork),
+    seed: u64,
+    fork: Fork,
     mut recorder: Option<&mut dyn Recorder>,
     run_here: &RunHere<'_>,
-    run_fresh: &RunFresh<'_>,
+    run_fresh: &RunReference<'_>,
 ) -> Result<Outcome, Cancelled> {
     let rehearse = |seed, fork| {
         let unrecorded = || with_silent_panics(|| drop(run_here(seed, fork, None)));
@@ -142,7 +139,7 @@ pub(crate) fn isolated<Message>(
         if let OutsideComparison::Requested(requested) = &comparison {
             let damage = requested.find_damage(run_fresh);
             let attempt = result.take();
-            if damage.is_none()
+            if damage == Damage::None
                 && let Some(Ok(outcome)) = attempt
             {
                 return Ok(outcome);

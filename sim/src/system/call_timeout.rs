@@ -21,12 +21,20 @@ pub(super) struct CallTimeout {
     open_calls: VecDeque<(CallId, TrueTime)>,
     /// The time of the first late answer since the system was last fast.
     late_since: Option<TrueTime>,
+    /// True if the client's alarm was last set to more than the configured time.
+    waits_longer: bool,
 }
 
 impl CallTimeout {
     /// Returns a timeout that is never shorter than `configured`.
     pub(super) const fn new(configured: Span) -> Self {
-        Self { configured, current: configured, open_calls: VecDeque::new(), late_since: None }
+        Self {
+            configured,
+            current: configured,
+            open_calls: VecDeque::new(),
+            late_since: None,
+            waits_longer: false,
+        }
     }
 
     /// Returns the timeout if it has grown.
@@ -48,15 +56,16 @@ impl CallTimeout {
         self.wait(client, self.current, context);
     }
 
-    /// Sets the client's alarm. If the timeout has grown, the system is not to blame for this wait.
+    /// Sets the client's alarm. The system is not to blame for a wait that outlasts the configured timeout.
     pub(super) fn wait<M: Machine>(
-        &self,
+        &mut self,
         client: Client,
         time: Span,
         context: &mut ClientContext<'_, M>,
     ) {
         context.set_alarm(client, time);
-        if self.grown().is_some() {
+        self.waits_longer = time > self.configured;
+        if self.grown().is_some() || self.waits_longer {
             context.actions.push(ClientAction::WaitsLonger { time });
         }
     }
@@ -81,9 +90,9 @@ impl CallTimeout {
         }
     }
 
-    /// Forgets all measurements. If the timeout had grown, the client's alarm goes off within the configured time.
+    /// Forgets all measurements. The client's alarm goes off within the configured time.
     pub(super) fn reset<M: Machine>(&mut self, client: Client, context: &mut ClientContext<'_, M>) {
-        if self.grown().is_some() {
+        if self.grown().is_some() || self.waits_longer {
             context.set_alarm(client, self.configured);
         }
         *self = Self::new(self.configured);

@@ -2,26 +2,29 @@
 
 use super::System;
 use super::profile::Profile;
-use crate::scenario::{MessageFilter, NamedKind};
+use crate::scenario::{ChaosKind, MessageFilter};
 use interregnum_core::{Machine, StableHash as _};
 
-/// Returns the variants of a system's messages, unless these are the packets or bytes of programs.
-pub fn variant_classes<S: System + ?Sized>(system: &S) -> &'static [&'static str] {
-    if Profile::of(system).has_typed_messages {
-        <S::Process as Machine>::Message::derived_variant_names()
-    } else {
-        &[]
-    }
+/// Returns the variants of a machine's messages, unless these are the packets or bytes of programs.
+#[must_use]
+pub fn variant_classes<M: Machine>(profile: &Profile) -> &'static [&'static str] {
+    if profile.has_typed_messages { M::Message::derived_variant_names() } else { &[] }
 }
 
 /// Returns the classes that a system lists, and those that it gets from the simulator.
 pub(crate) fn all_classes<S: System>(system: &S) -> Vec<&'static str> {
-    let mut classes = system.listed_classes().to_vec();
-    if system.has_old_replies() && !classes.contains(&MessageFilter::OLD_REPLIES) {
+    let description = system.description();
+    let hosting = system.hosting();
+    let mut classes = description.message_classes.to_vec();
+    if classes.is_empty() {
+        classes.extend(variant_classes::<S::Process>(hosting.profile));
+    }
+    let has_old_replies = description.has_old_replies && !hosting.has_ordered_links;
+    if has_old_replies && !classes.contains(&MessageFilter::OLD_REPLIES) {
         classes.push(MessageFilter::OLD_REPLIES);
     }
-    if !Profile::of(system).has_client_nodes && !system.has_local_calls() {
-        classes.push(NamedKind::ReadsOnly.class());
+    if !hosting.profile.has_client_nodes && !hosting.has_local_calls {
+        classes.push(ChaosKind::ReadsOnly.class());
     }
     classes
 }

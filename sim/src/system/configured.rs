@@ -2,12 +2,11 @@
 
 use super::staging::tolerance;
 use crate::check::{PlantedBug, Property};
-use crate::cluster::NodeCommand;
 use crate::scenario::{ChaosKind, Fault, Mistake, Scenario};
 use crate::system::classes::all_classes;
 use crate::system::profile::Profile;
 use crate::system::{
-    FullRecovery, NodeKind, Setup, SlowService, Slowness, System, Tolerance, means_processes,
+    Description, FullRecovery, ProgramPlan, Setup, SlowService, Slowness, System, Tolerance, id_of,
 };
 use crate::system::{Measure, RunTotals};
 use interregnum_core::{NodeSet, Span, WallTime};
@@ -28,32 +27,22 @@ pub(crate) trait ConfiguredSystem {
     fn names_of_checks(&self) -> Vec<&'static str>;
     fn has_membership(&self) -> bool;
     fn profile(&self) -> &'static Profile;
-    fn means_processes(&self, role: &str) -> bool;
-    fn seams(&self) -> &'static [&'static str];
     fn holds_beyond(&self, property: &Property, untolerated: &[ChaosKind]) -> bool;
     fn system_id(&self) -> &'static str;
     fn properties(&self) -> Vec<Property>;
-    fn node_kinds(&self) -> Vec<NodeKind>;
-    fn parts(&self) -> &'static [&'static str];
     fn target_words(&self) -> &'static [&'static str];
     /// Returns the classes that faults can name.
     fn classes(&self) -> Vec<&'static str>;
-    fn service_faults(&self) -> &'static [&'static str];
-    fn counters(&self) -> &'static [&'static str];
     fn measures(&self, run: RunTotals<'_>) -> Vec<Measure>;
-    fn needs_clients(&self) -> bool;
     fn has_local_calls(&self) -> bool;
-    fn notes_settings(&self) -> bool;
     fn wall_clock_start(&self) -> Option<WallTime>;
     fn tolerance(&self) -> Tolerance;
     fn calm_bound(&self) -> Span;
     fn service(&self) -> Option<&'static Property>;
     fn slow_service(&self, slowness: &Slowness) -> Option<SlowService>;
     fn recovers_fully(&self) -> Option<FullRecovery>;
-    fn program_nodes(&self) -> NodeSet;
-    fn commands(&self) -> Vec<NodeCommand>;
-    fn may_spare_clients(&self) -> bool;
-    fn needs_warm_up(&self) -> bool;
+    fn programs(&self) -> ProgramPlan;
+    fn description(&self) -> Description<'_>;
     fn always_healed(&self) -> NodeSet;
     fn unworkable_settings(&self) -> Vec<Mistake>;
     fn probes(&self) -> Option<Vec<&'static str>>;
@@ -74,7 +63,7 @@ pub(crate) struct WithSetup<'r, S: System> {
 
 impl<'r, S: System> WithSetup<'r, S> {
     pub(crate) fn new(system: &'r S, setup: &'r Setup<'r, S>) -> Self {
-        Self { system, setup, profile: Profile::of(system) }
+        Self { system, setup, profile: system.hosting().profile }
     }
 }
 
@@ -120,32 +109,16 @@ impl<S: System> ConfiguredSystem for WithSetup<'_, S> {
         self.profile
     }
 
-    fn means_processes(&self, role: &str) -> bool {
-        means_processes(self.system, role)
-    }
-
-    fn seams(&self) -> &'static [&'static str] {
-        S::SEAMS
-    }
-
     fn holds_beyond(&self, property: &Property, untolerated: &[ChaosKind]) -> bool {
         self.system.holds_beyond(property, untolerated)
     }
 
     fn system_id(&self) -> &'static str {
-        self.system.system_id()
+        id_of(self.system)
     }
 
     fn properties(&self) -> Vec<Property> {
         self.system.properties()
-    }
-
-    fn node_kinds(&self) -> Vec<NodeKind> {
-        self.system.node_kinds()
-    }
-
-    fn parts(&self) -> &'static [&'static str] {
-        self.system.parts()
     }
 
     fn target_words(&self) -> &'static [&'static str] {
@@ -156,32 +129,16 @@ impl<S: System> ConfiguredSystem for WithSetup<'_, S> {
         all_classes(self.system)
     }
 
-    fn service_faults(&self) -> &'static [&'static str] {
-        self.system.service_faults()
-    }
-
-    fn counters(&self) -> &'static [&'static str] {
-        self.system.counters()
-    }
-
     fn measures(&self, run: RunTotals<'_>) -> Vec<Measure> {
         self.system.measures(run)
     }
 
-    fn needs_clients(&self) -> bool {
-        self.system.needs_clients()
-    }
-
     fn has_local_calls(&self) -> bool {
-        self.system.has_local_calls()
-    }
-
-    fn notes_settings(&self) -> bool {
-        self.system.notes_settings()
+        self.system.hosting().has_local_calls
     }
 
     fn wall_clock_start(&self) -> Option<WallTime> {
-        self.system.wall_clock_start()
+        self.system.hosting().wall_clock_start
     }
 
     fn tolerance(&self) -> Tolerance {
@@ -204,20 +161,12 @@ impl<S: System> ConfiguredSystem for WithSetup<'_, S> {
         self.system.recovers_fully(self.setup)
     }
 
-    fn program_nodes(&self) -> NodeSet {
-        self.system.program_nodes(self.setup)
+    fn programs(&self) -> ProgramPlan {
+        self.system.programs(self.setup)
     }
 
-    fn commands(&self) -> Vec<NodeCommand> {
-        self.system.commands(self.setup)
-    }
-
-    fn needs_warm_up(&self) -> bool {
-        self.system.needs_warm_up(self.setup)
-    }
-
-    fn may_spare_clients(&self) -> bool {
-        self.system.may_spare_clients(self.setup)
+    fn description(&self) -> Description<'_> {
+        self.system.description()
     }
 
     fn always_healed(&self) -> NodeSet {

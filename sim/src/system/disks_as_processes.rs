@@ -1,26 +1,26 @@
 //! A system with its shared disks as processes, so that it can be searched. Checks see the same events as in a run.
 
 use super::{
-    Chunk, ClientContext, ClosedLoop, EndOfClaims, ExplorableSystem, Setup, SufficientSets, System,
-    Tolerance, Workload,
+    Chunk, ClientContext, ClosedLoop, ExplorableSystem, Setup, SufficientSets, System, Tolerance,
+    Workload,
 };
 use crate::check::{Check, LayerCheck, Property, View, layer_event};
-use crate::cluster::event::Event;
 use crate::cluster::{Deployed, Deployment};
 use crate::scenario::Mistake;
+use crate::system::{Classifier, Description};
 use interregnum_core::networked::{Message, Networked, SharesDisks};
 use interregnum_core::{DiskPlace, Fingerprint, Layered, Machine, NodeId, ProcessId, Span, Volume};
 
 /// The system `S`, with its shared disks as processes.
 #[derive(Clone, Copy, Debug)]
-pub struct DisksAsProcesses<S>(pub S);
+pub(crate) struct DisksAsProcesses<S>(pub S);
 
 type Process<S> = Networked<<S as System>::Process>;
 
 impl<S: System<Process: SharesDisks>> DisksAsProcesses<S> {
     /// Converts a scenario of `S` into one of this system.
     #[must_use]
-    pub const fn setup<'a>(setup: &Setup<'a, S>) -> Setup<'a, Self> {
+    pub(crate) const fn setup<'a>(setup: &Setup<'a, S>) -> Setup<'a, Self> {
         let Setup { scenario, settings, load, mutant } = *setup;
         Setup { scenario, settings, load, mutant }
     }
@@ -42,6 +42,15 @@ impl<S: System<Process: SharesDisks>> System for DisksAsProcesses<S> {
 
     const ID: &'static str = S::ID;
     const ABOUT: &'static str = S::ABOUT;
+    const CLASSIFIER: Classifier<Process<S>> = Classifier {
+        is_answer: S::CLASSIFIER.is_answer,
+        message_class: |message| match message {
+            Message::Own(message) => (S::CLASSIFIER.message_class)(message),
+            Message::Request { .. } | Message::Answer { .. } => "",
+        },
+        ends_claims: |event| (S::CLASSIFIER.ends_claims)(&layer_event(event)?),
+        ..Classifier::DEFAULT
+    };
 
     fn properties(&self) -> Vec<Property> {
         self.0.properties()
@@ -97,23 +106,8 @@ impl<S: System<Process: SharesDisks>> System for DisksAsProcesses<S> {
         self.0.calm_bound(&inner_setup(setup))
     }
 
-    fn parts(&self) -> &'static [&'static str] {
-        self.0.parts()
-    }
-
-    fn ends_claims(event: &Event<'_, Process<S>>) -> Option<EndOfClaims> {
-        S::ends_claims(&layer_event(event)?)
-    }
-
-    fn is_answer(reply: &<S::Process as Machine>::Reply) -> bool {
-        S::is_answer(reply)
-    }
-
-    fn message_class(message: &<Process<S> as Machine>::Message) -> &'static str {
-        match message {
-            Message::Own(message) => S::message_class(message),
-            Message::Request { .. } | Message::Answer { .. } => "",
-        }
+    fn description(&self) -> Description<'_> {
+        Description { parts: self.0.description().parts, ..Description::default() }
     }
 
     fn glance(process: &Process<S>) -> String {

@@ -1,5 +1,5 @@
-//! Settings that are no field of a system's type of settings. A released struct cannot gain a field, and a test declares its
-//! settings at run time.
+//! Settings that are no field of a system's type of settings. A test declares its settings at run time, and a system may
+//! have some that no node can set for itself.
 
 use super::RandomSettings;
 use crate::scenario::{Duration, Mistake, Ratio, Scenario, suggest_name};

@@ -31,6 +31,12 @@ pub trait Membership<M: Machine> {
     /// the nodes that know are down.
     fn members(&self, view: View<'_, M>) -> Option<(u64, NodeSet)>;
 
+    /// Returns the nodes that get the call for a change.
+    #[doc(hidden)]
+    fn callees(&self, request: ChangeRequest, _view: View<'_, M>) -> NodeSet {
+        request.from.union(request.to)
+    }
+
     /// Returns true if each client belongs to one node, so that those of spares and removed nodes wait for no service.
     fn has_local_clients(&self) -> bool {
         false

@@ -7,19 +7,33 @@
 //! - A **role** is a word for processes in a certain state, such as `leader`. Faults can target it.
 //! - The **calm phase** is the time after the faults. Enough nodes are healed, and the system must serve its clients.
 
+pub(crate) mod arrivals;
 mod call_timeout;
-pub(crate) mod classes;
+#[doc(hidden)]
+pub mod classes;
+mod classifier;
 mod concat_names;
 pub(crate) mod configured;
+mod description;
 mod disks_as_processes;
-pub(crate) mod extra_setting;
+#[doc(hidden)]
+pub mod encoding;
+#[doc(hidden)]
+pub mod erased;
+#[doc(hidden)]
+pub mod extra_setting;
 mod full_recovery;
+mod hosting;
 mod membership;
 mod node_kind;
-pub(crate) mod plan_odds;
-pub(crate) mod profile;
+#[doc(hidden)]
+pub mod plan_odds;
+#[doc(hidden)]
+pub mod profile;
 mod random_settings;
 mod retrying_clients;
+#[doc(hidden)]
+pub mod script;
 mod slowness;
 pub(crate) mod staging;
 mod storyteller;
@@ -28,18 +42,16 @@ pub(crate) mod workload;
 
 pub use crate::check::SufficientSets;
 use crate::check::{BugExemption, Check, Failure, PlantedBug, Property, PropertyKind, View};
-use crate::cluster::event::Event;
-use crate::cluster::{
-    ConnectionNews, Deployment, OperatingSystem, ProgramOutputs, Readiness, RealPrograms,
-};
+use crate::cluster::{Deployment, Readiness};
 use crate::scenario::{ChaosKind, Mistake, Scenario};
-use classes::variant_classes;
+pub use classifier::{Classifier, EndOfClaims, SeamFinder};
 pub use concat_names::concat_names;
-pub use disks_as_processes::DisksAsProcesses;
+pub use description::{Description, Meanings};
+pub(crate) use disks_as_processes::DisksAsProcesses;
 pub use full_recovery::{FullRecovery, TrueDelays};
+pub use hosting::{Hosting, NewsMessage, ProgramPlan};
 use interregnum_core::{
-    DiskPlace, Explorable, Fingerprint, Machine, NodeId, NodeSet, ProcessId, Span, StableHash as _,
-    WallTime,
+    DiskPlace, Explorable, Fingerprint, Machine, NodeId, NodeSet, ProcessId, Span,
 };
 pub use membership::{ChangeRequest, Membership};
 pub use node_kind::NodeKind;
@@ -48,61 +60,20 @@ pub use retrying_clients::*;
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-pub use slowness::{ServiceObstacle, SlowService, Slowness};
+pub(crate) use slowness::ServiceObstacle;
+pub use slowness::{SlowService, Slowness};
 use std::fmt::Debug;
-use std::sync::Arc;
 pub use storyteller::{Moments, Storyteller, Wording};
-pub use tuning::{Measure, MeasureUnit, Recommendation, RunTotals, TimingFigure};
+pub use tuning::{Measure, MeasureUnit, Recommendation, RunTotals, TimingFigure, Tuning};
 pub use workload::*;
 
-/// The type of [`System::seam`].
-pub type SeamFinder<M> = fn(&Event<'_, M>) -> Option<&'static str>;
-
-/// Makes a message of the news about a connection.
-pub type NewsMessage<M> = fn(ConnectionNews) -> <M as Machine>::Message;
-
-/// An event after which a system claims nothing any more. For example, too many nodes have lost their disks.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct EndOfClaims {
-    /// The event, as a sentence without its full stop.
-    pub why: &'static str,
-    /// The kinds of faults that can cause it.
-    pub kinds: &'static [ChaosKind],
-}
+/// The refusal of a call that a client program has never seen.
+#[doc(hidden)]
+pub const BUSY_CLIENT: &str = "the client is still busy";
 
 /// A system under test: its machines, their deployment, the clients, and the properties to check.
 ///
 /// A system needs the three types, `ID`, `ABOUT` and the seven required methods. Everything else has a default.
-///
-/// - **Required:** [`properties`](Self::properties), [`deploy`](Self::deploy), [`workload`](Self::workload),
-///   [`checks`](Self::checks), [`tolerance`](Self::tolerance), [`core`](Self::core), [`calm_bound`](Self::calm_bound).
-/// - **Clients and links:** [`needs_clients`](Self::needs_clients), [`is_answer`](Self::is_answer),
-///   [`answers_within`](Self::answers_within), [`service`](Self::service), [`awaits_service`](Self::awaits_service),
-///   [`slow_service`](Self::slow_service), [`recovers_fully`](Self::recovers_fully), [`is_work`](Self::is_work),
-///   [`has_ordered_links`](Self::has_ordered_links), [`connection_news`](Self::connection_news),
-///   [`has_local_calls`](Self::has_local_calls), [`operating_system`](Self::operating_system).
-/// - **The calm phase:** [`core_disks`](Self::core_disks), [`serving`](Self::serving),
-///   [`always_healed`](Self::always_healed), [`node_kinds`](Self::node_kinds), [`readiness`](Self::readiness),
-///   [`serving_without`](Self::serving_without), [`calm_allowance`](Self::calm_allowance),
-///   [`longest_allowance`](Self::longest_allowance).
-/// - **Changes of members:** [`membership`](Self::membership).
-/// - **Roles and processes as targets:** [`parts`](Self::parts), [`target_words`](Self::target_words),
-///   [`process_words`](Self::process_words), [`resolve`](Self::resolve),
-///   [`targets_with_argument`](Self::targets_with_argument), [`wrong_argument`](Self::wrong_argument).
-/// - **Messages, records and seams as targets:** [`MESSAGE_CLASSES`](Self::MESSAGE_CLASSES),
-///   [`listed_classes`](Self::listed_classes), [`service_faults`](Self::service_faults), [`seam_finder`](Self::seam_finder),
-///   [`message_class`](Self::message_class), [`RECORD_KINDS`](Self::RECORD_KINDS), [`record_kind`](Self::record_kind),
-///   [`SEAMS`](Self::SEAMS), [`seam`](Self::seam).
-/// - **The limits of claims:** [`chunk`](Self::chunk), [`may_decay`](Self::may_decay), [`holds_beyond`](Self::holds_beyond),
-///   [`ends_claims`](Self::ends_claims), [`notes_settings`](Self::notes_settings).
-/// - **Planted bugs:** [`mutants`](Self::mutants), [`exempt`](Self::exempt), [`forged`](Self::forged).
-/// - **Settings:** [`vary`](Self::vary), [`unworkable_settings`](Self::unworkable_settings),
-///   [`figures`](Self::figures), [`optimum`](Self::optimum), [`only_simulated`](Self::only_simulated),
-///   [`max_repeated_runs`](Self::max_repeated_runs), [`wall_clock_start`](Self::wall_clock_start).
-/// - **Names in scenarios and reports:** [`system_id`](Self::system_id), [`counters`](Self::counters),
-///   [`count_meanings`](Self::count_meanings), [`probes`](Self::probes), [`NOTATION`](Self::NOTATION), [`glance`](Self::glance).
-/// - **Stories and distributions:** [`storyteller`](Self::storyteller), [`lower_properties`](Self::lower_properties),
-///   [`measures`](Self::measures).
 #[expect(unused_variables, reason = "default methods name their parameters")]
 #[doc(alias = "test harness")]
 pub trait System: Send + Sync + 'static {
@@ -118,6 +89,8 @@ pub trait System: Send + Sync + 'static {
     const ID: &'static str;
     /// A description in one line.
     const ABOUT: &'static str;
+    /// The functions that tell the messages, records and replies of the machine apart.
+    const CLASSIFIER: Classifier<Self::Process> = Classifier::DEFAULT;
 
     // Required
 
@@ -156,16 +129,25 @@ pub trait System: Send + Sync + 'static {
     #[doc(alias = "stabilization", alias = "GST")]
     fn calm_bound(&self, setup: &Setup<'_, Self>) -> Span;
 
-    // Clients and links
+    // Plain facts
 
-    /// Returns false if the system works without clients, so that a run can pass although none was answered.
-    fn needs_clients(&self) -> bool {
-        true
+    /// Returns the names that scenarios and reports use for the system.
+    fn description(&self) -> Description<'_> {
+        Description::default()
     }
 
-    /// Returns true if a reply gives the client its result. A refusal or a hint to ask another node does not.
-    fn is_answer(reply: &<Self::Process as Machine>::Reply) -> bool {
-        true
+    /// Returns the links and the other surroundings of the machines.
+    fn hosting(&self) -> Hosting<'_, Self::Process> {
+        Hosting::default()
+    }
+
+    // Clients
+
+    /// If the system runs a job, returns settings with which it makes the same steps without checkpoints, and about the time of
+    /// one step.
+    #[doc(hidden)]
+    fn quiet_job(&self, _: &Setup<'_, Self>) -> Option<(Self::Settings, Span)> {
+        None
     }
 
     /// Returns the longest time that an answer may take without any fault, apart from a few messages and writes. Only a
@@ -208,68 +190,10 @@ pub trait System: Send + Sync + 'static {
         false
     }
 
-    /// Returns true if this timer stands for a computation, which takes longer on a `slow` node.
-    fn is_work(timer: &<Self::Process as Machine>::Timer) -> bool {
-        false
-    }
-
-    /// Returns true if no message overtakes another one between the same two ends, as with TCP. Searches still try every
-    /// order.
-    fn has_ordered_links(&self) -> bool {
-        false
-    }
-
-    /// Returns the function that tells a machine about its connections. With one, an ordered link that loses a message also
-    /// loses all later ones, until it is restored.
-    fn connection_news(&self) -> Option<NewsMessage<Self::Process>> {
-        None
-    }
-
-    /// Returns true if clients sit at their nodes, so that calls and replies are neither lost nor delayed.
-    fn has_local_calls(&self) -> bool {
-        false
-    }
-
-    /// Returns what a computer does while its process is down, for machines that stand for whole programs.
-    fn operating_system(
-        &self,
-    ) -> Option<Arc<dyn OperatingSystem<<Self::Process as Machine>::Message>>> {
-        None
-    }
-
-    /// Returns the real programs that some machines stand for. They need [`Self::operating_system`], too.
-    fn real_programs(&self) -> Option<&dyn RealPrograms<Self::Process>> {
-        None
-    }
-
-    /// Returns the functions by which faults recognise the files of real programs or modules.
-    fn program_outputs(&self) -> Option<ProgramOutputs<Self::Process>> {
-        Some(self.real_programs()?.outputs())
-    }
-
-    /// Returns the nodes of [`Self::real_programs`]. If there are any, random faults suit timeouts of about a second.
-    fn program_nodes(&self, setup: &Setup<'_, Self>) -> NodeSet {
-        NodeSet::EMPTY
-    }
-
-    /// Returns true if the clients are real programs whose crashes most seeds may leave out.
-    fn may_spare_clients(&self, setup: &Setup<'_, Self>) -> bool {
-        false
-    }
-
-    /// Returns true if the clients of real programs must get time before the first random fault in each run, and not only in most.
-    fn needs_warm_up(&self, setup: &Setup<'_, Self>) -> bool {
-        false
-    }
-
-    /// Returns the commands of the real programs, each name once.
-    fn commands(&self, setup: &Setup<'_, Self>) -> Vec<crate::cluster::NodeCommand> {
-        Vec::new()
-    }
-
-    /// Returns the correct time of wall clocks at the start of a run. `None` stands for 14 November 2023, 22:13:20 UTC.
-    fn wall_clock_start(&self) -> Option<WallTime> {
-        None
+    /// Returns the real programs of this scenario.
+    #[doc(hidden)]
+    fn programs(&self, setup: &Setup<'_, Self>) -> ProgramPlan {
+        ProgramPlan::default()
     }
 
     // The calm phase
@@ -290,17 +214,6 @@ pub trait System: Send + Sync + 'static {
         if self.recovers_fully(setup).is_some() { Span::ZERO } else { Span::MAX }
     }
 
-    /// Returns the kinds of nodes, if there are several. They then replace `core`, and episodes split each kind in halves.
-    fn node_kinds(&self) -> Vec<NodeKind> {
-        Vec::new()
-    }
-
-    /// Returns the fields of `workload` that a scenario file gets if it lacks them.
-    #[doc(hidden)]
-    fn default_workload(&self) -> serde_json::Map<String, Value> {
-        serde_json::Map::new()
-    }
-
     /// Tells which nodes are still recovering. The calm phase heals enough others, or else all nodes.
     fn readiness(&self, setup: &Setup<'_, Self>) -> Option<Readiness<Self::Process>> {
         None
@@ -316,21 +229,16 @@ pub trait System: Send + Sync + 'static {
         None
     }
 
-    /// Returns the sets of nodes that can serve together. By default these are the sets from `core`. Override this if
-    /// the calm phase heals more nodes than the system needs.
-    fn serving(&self, setup: &Setup<'_, Self>, view: View<'_, Self::Process>) -> SufficientSets {
-        self.core(setup, view)
-    }
-
-    /// Returns the sets of [`Self::serving`] if the `unsteady` nodes keep failing. The caller leaves those nodes out itself.
-    /// Override this if `serving` returns only one of the possible sets, or if an unsteady node can block the others.
-    fn serving_without(
+    /// Returns the sets of nodes that can serve together while the `unsteady` nodes keep failing. The caller leaves those nodes out
+    /// itself. By default these are the sets from `core`. Override this if the calm phase heals more nodes than the system needs, or
+    /// if an unsteady node can block the others.
+    fn serving(
         &self,
         setup: &Setup<'_, Self>,
         unsteady: NodeSet,
         view: View<'_, Self::Process>,
     ) -> SufficientSets {
-        self.serving(setup, view)
+        self.core(setup, view)
     }
 
     /// Returns the nodes that the calm phase always heals, in addition to the set from `core`. These are nodes that
@@ -348,20 +256,9 @@ pub trait System: Send + Sync + 'static {
 
     // Roles and processes as targets
 
-    /// Returns the names of a node's processes, in the order of their parts.
-    fn parts(&self) -> &'static [&'static str] {
-        &["main"]
-    }
-
     /// Returns the roles that `resolve` knows, such as `leader`. A fault that targets a role affects the nodes of the
     /// resolved processes, including all other processes of these nodes.
     fn target_words(&self) -> &'static [&'static str] {
-        &[]
-    }
-
-    /// Returns the `target_words` that belong to single processes and not to their nodes. A fault that targets one of
-    /// them affects only the resolved processes. The same is true for the names in `parts`.
-    fn process_words(&self) -> &'static [&'static str] {
         &[]
     }
 
@@ -374,69 +271,6 @@ pub trait System: Send + Sync + 'static {
         view: View<'_, Self::Process>,
     ) -> Vec<ProcessId> {
         Vec::new()
-    }
-
-    /// Returns an example of each role with an argument, such as `{"holder": {"role": 0}}`.
-    fn targets_with_argument(&self) -> &'static [&'static str] {
-        &[]
-    }
-
-    /// Returns the error in the argument that a scenario gives to a role, such as `found 3, expected 1`.
-    fn wrong_argument(&self, scenario: &Scenario, role: &str, argument: &Value) -> Option<String> {
-        Some(format!("`{role}` takes no argument"))
-    }
-
-    // Messages, records and seams as targets
-
-    /// The classes that `message_class` returns. A fault can be limited to one class of messages. By default, each variant of
-    /// the type of messages is a class.
-    const MESSAGE_CLASSES: &'static [&'static str] = &[];
-
-    /// Returns the classes that faults can name. Override it if they depend on the value.
-    fn listed_classes(&self) -> &'static [&'static str] {
-        if Self::MESSAGE_CLASSES.is_empty() { variant_classes(self) } else { Self::MESSAGE_CLASSES }
-    }
-
-    /// Returns true if the system has the faults `old_replies` and `withheld_replies`.
-    #[doc(hidden)]
-    fn has_old_replies(&self) -> bool {
-        !self.has_ordered_links()
-    }
-
-    /// Returns those of `listed_classes` that random faults draw for `Context::has_fault`: the faults of services, and the
-    /// classes of [`SocketFault`](crate::scenario::SocketFault).
-    fn service_faults(&self) -> &'static [&'static str] {
-        &[]
-    }
-
-    /// Returns the class of a message, one of `MESSAGE_CLASSES`.
-    fn message_class(message: &<Self::Process as Machine>::Message) -> &'static str {
-        message.derived_variant_name()
-    }
-
-    /// The kinds that `record_kind` returns. A fault can be limited to one kind of records.
-    const RECORD_KINDS: &'static [&'static str] = &[];
-
-    /// Returns the kind of a record, one of `RECORD_KINDS`.
-    fn record_kind(record: &<Self::Process as Machine>::Record) -> &'static str {
-        ""
-    }
-
-    /// The seams that `seam` returns. Every system also has `write`, `sync`, `start`, `send` and `reply`.
-    #[doc(alias = "failpoint")]
-    const SEAMS: &'static [&'static str] = &[];
-
-    /// Returns the seam that a process is at when this event happens, one of `SEAMS`. This method is called only while
-    /// a fault is waiting for a seam, and only with inputs and effects of a process. For records, it is called when
-    /// they are written.
-    #[doc(alias = "failpoint")]
-    fn seam(event: &Event<'_, Self::Process>) -> Option<&'static str> {
-        None
-    }
-
-    /// Returns the function `seam`. Override it if that depends on the value.
-    fn seam_finder(&self) -> SeamFinder<Self::Process> {
-        Self::seam
     }
 
     // The limits of claims
@@ -456,19 +290,6 @@ pub trait System: Send + Sync + 'static {
     /// claims to survive.
     fn holds_beyond(&self, property: &Property, untolerated: &[ChaosKind]) -> bool {
         property.kind == PropertyKind::Invariant
-    }
-
-    /// Returns the reason if the system claims nothing any more after this event. Nothing is judged from then on. The
-    /// run then does not pass on the strength of earlier events, unless its scenario says that it goes beyond the
-    /// limits. Typical events are lost writes, misdirected writes and stale reads that the system cannot detect.
-    fn ends_claims(event: &Event<'_, Self::Process>) -> Option<EndOfClaims> {
-        None
-    }
-
-    /// Returns true if a node stores its settings on disk because its next start needs them. In that case nothing is
-    /// promised if a node's disk is replaced and its settings change at the same time.
-    fn notes_settings(&self) -> bool {
-        false
     }
 
     // Planted bugs
@@ -492,18 +313,6 @@ pub trait System: Send + Sync + 'static {
 
     // Settings
 
-    /// Returns the settings that are no fields of [`Self::Settings`].
-    #[doc(hidden)]
-    fn extra_settings(&self) -> &[extra_setting::ExtraSetting] {
-        &[]
-    }
-
-    /// Returns a scenario whose size, clocks, network, disks and settings a file gets where it leaves them open.
-    #[doc(hidden)]
-    fn assumptions(&self) -> Option<&Scenario> {
-        None
-    }
-
     /// Chooses the settings that a scenario with `"settings": "drawn"` leaves open. Choose only values with which the
     /// system is meant to be tested. If the system rejects a combination, another one is chosen.
     fn vary(&self, random_settings: &mut RandomSettings) {}
@@ -515,25 +324,9 @@ pub trait System: Send + Sync + 'static {
         Vec::new()
     }
 
-    /// Returns the JSON paths of the settings that decide how often idle nodes act, such as `settings.heartbeat`. A run that
-    /// spends its events without many calls advises longer times for them.
-    fn beat_settings(&self) -> &'static [&'static str] {
-        &[]
-    }
-
-    /// Returns the figures that help users to choose settings, as measured in runs with these settings.
-    fn figures(&self, setup: &Setup<'_, Self>, totals: RunTotals<'_>) -> Vec<TimingFigure> {
-        Vec::new()
-    }
-
-    /// Returns the values that published formulas recommend for a setting, based on the counts of earlier runs.
-    fn optimum(
-        &self,
-        setup: &Setup<'_, Self>,
-        setting: &str,
-        totals: RunTotals<'_>,
-    ) -> Option<Recommendation> {
-        None
+    /// Returns the figures that help users to choose settings, from the counts of earlier runs.
+    fn tuning(&self, setup: &Setup<'_, Self>, totals: RunTotals<'_>) -> Tuning {
+        Tuning::default()
     }
 
     /// Returns the reason why this scenario cannot run with real processes, although the system supports them.
@@ -541,37 +334,13 @@ pub trait System: Send + Sync + 'static {
         None
     }
 
-    /// Returns the most runs with which a failure of this property is reduced, for a system whose events are slow. Reports
-    /// compare it with a tenth as many other runs. By default, only the number of events is limited.
-    fn max_repeated_runs(&self, property: &str) -> u32 {
-        u32::MAX
-    }
-
     // Names in scenarios and reports
-
-    /// Returns the name that users type. Override it if the name depends on the value.
-    fn system_id(&self) -> &'static str {
-        Self::ID
-    }
-
-    /// Returns the names of the counts that the checks keep. A scenario can use them in `expect.at_least`.
-    fn counters(&self) -> &'static [&'static str] {
-        &[]
-    }
-
-    /// Returns the name and a sentence for each of those counts, which `scenario fields` prints.
-    fn count_meanings(&self) -> Vec<(&'static str, &'static str)> {
-        Vec::new()
-    }
 
     /// Returns the names of all probes that the machines can report under these settings. `expect.at_most` then refuses
     /// other probes, because a misspelt one would satisfy any limit. `None` if the system does not list them.
     fn probes(&self, setup: &Setup<'_, Self>) -> Option<Vec<&'static str>> {
         None
     }
-
-    /// The notation that traces use, each with its meaning. Example: `b20.n1` is ballot 20 of node 1.
-    const NOTATION: &'static [(&'static str, &'static str)] = &[];
 
     /// Returns the state of a process in a few words, for readers of a trace.
     fn glance(process: &Self::Process) -> String {
@@ -597,9 +366,9 @@ pub trait System: Send + Sync + 'static {
     }
 }
 
-/// Returns true if a role belongs to single processes, so that a fault affects no other process of their nodes.
-pub(crate) fn means_processes<S: System>(system: &S, role: &str) -> bool {
-    system.parts().contains(&role) || system.process_words().contains(&role)
+/// Returns the name that users type for a system.
+pub(crate) fn id_of<S: System>(system: &S) -> &'static str {
+    system.description().id.unwrap_or(S::ID)
 }
 
 /// The additional methods that a system implements to be searched exhaustively.
@@ -643,6 +412,16 @@ pub struct Setup<'a, S: System + ?Sized> {
     pub mutant: Option<&'static PlantedBug>,
 }
 
+/// Lists the faults of processes, links and monotonic clocks, and then these kinds. The order is part of each random plan.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! usual_faults_and {
+    ($($kind:ident),*) => {{
+        use $crate::scenario::ChaosKind::*;
+        &[Crash, PowerLoss, Pause, Partition, Loss, Duplication, Delay, Hold, Clog, Slow, ClockRate, $($kind),*]
+    }};
+}
+
 /// The faults that a system claims to survive. Random faults stay within these limits unless the scenario says
 /// otherwise.
 #[derive(Clone, Debug)]
@@ -664,6 +443,13 @@ impl Tolerance {
     #[must_use]
     pub const fn of(kinds: &'static [ChaosKind]) -> Self {
         Self { kinds, nodes_at_once: None, clock_rate_ppm: 500_000, damaged_copies: 0 }
+    }
+
+    /// Returns true if the system survives this kind. A low bandwidth only delays messages, or loses some.
+    pub(crate) fn covers(&self, kind: ChaosKind) -> bool {
+        self.kinds.contains(&kind)
+            || kind == ChaosKind::Throttle
+                && [ChaosKind::Delay, ChaosKind::Loss].iter().all(|it| self.kinds.contains(it))
     }
 }
 
@@ -688,5 +474,3 @@ pub enum Chunk {
 #[derive(Clone, Copy, Debug, Default, serde::Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NoOptions {}
-
-pub use crate::compat::system::*;

@@ -1,7 +1,7 @@
 //! Nodes with different jobs in one cluster.
 
 use crate::check::SufficientSets;
-use crate::scenario::{AnyKind, ChaosKind, Fault};
+use crate::scenario::{ChaosKind, Fault};
 use interregnum_core::{NodeId, NodeSet};
 
 /// The nodes that have the same job, such as all participants.
@@ -26,7 +26,7 @@ pub struct NodeKind {
     pub has_requested_faults: bool,
     /// Random faults of these kinds never hit the nodes or their links.
     #[doc(hidden)]
-    pub spared_from: Vec<AnyKind>,
+    pub spared_from: Vec<ChaosKind>,
 }
 
 impl NodeKind {
@@ -57,7 +57,9 @@ impl NodeKind {
         names
     }
 
-    pub(crate) fn node_named(kinds: &[Self], name: &str) -> Option<NodeId> {
+    /// Returns the node with this host name.
+    #[must_use]
+    pub fn node_named(kinds: &[Self], name: &str) -> Option<NodeId> {
         Self::host_names(kinds).into_iter().find(|(_, host)| host == name).map(|(node, _)| node)
     }
 
@@ -79,15 +81,16 @@ impl NodeKind {
     }
 
     pub(crate) fn is_spared_from(&self, fault: &Fault) -> bool {
-        let kind = fault.named_kind().map(AnyKind::from).or(fault.chaos_kind().map(AnyKind::from));
-        kind.is_some_and(|kind| self.spared_from.contains(&kind) || self.is_spared_from_all())
+        fault
+            .chaos_kind()
+            .is_some_and(|kind| self.spared_from.contains(&kind) || self.is_spared_from_all())
     }
 
     /// Returns true if no random fault hits the nodes.
     #[doc(hidden)]
     #[must_use]
     pub fn is_spared_from_all(&self) -> bool {
-        ChaosKind::ALL.iter().all(|kind| self.spared_from.contains(&AnyKind::from(*kind)))
+        ChaosKind::GENERAL.iter().all(|kind| self.spared_from.contains(kind))
     }
 
     pub(crate) fn services(kinds: &[Self]) -> NodeSet {

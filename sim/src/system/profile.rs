@@ -4,9 +4,8 @@
 //! the limits of explanations can be reviewed here, and the odds of the plan in `plan_odds`. Stored seeds
 //! and reduced scenarios depend on these values.
 
-use super::System;
 use super::plan_odds::PlanOdds;
-use crate::scenario::NamedKind;
+use crate::scenario::ChaosKind;
 use interregnum_core::Span;
 
 /// The id of the system that a programs file describes.
@@ -28,9 +27,9 @@ pub struct Profile {
     /// True if the nodes run commands, which may ask for a break between faults.
     pub runs_commands: bool,
     /// The kinds of faults that only these nodes can have.
-    pub own_kinds: &'static [NamedKind],
+    pub own_kinds: &'static [ChaosKind],
     /// The kinds that random faults include unless a test lists its kinds.
-    pub implied_kinds: &'static [NamedKind],
+    pub implied_kinds: &'static [ChaosKind],
     /// True if the user has written the type of the messages, so that its variants are useful classes.
     pub has_typed_messages: bool,
     /// True if the clients are nodes, so that `workload.clients` has no effect.
@@ -84,7 +83,7 @@ pub struct ReductionRules {
     /// wait out the whole recovery again.
     pub(crate) confirms_candidates: bool,
     /// True if the last phase also removes single losses of power failures.
-    pub(crate) shrinks_losses: bool,
+    pub(crate) reduces_losses: bool,
     /// True if the failure is printed before its reduction begins. Otherwise that happens only if the reduction takes long.
     pub announces_at_once: bool,
     /// True if a test reduces the run of a reduced scenario again.
@@ -151,7 +150,7 @@ impl Profile {
             limit_percent: 200,
             adapts_limit: true,
             confirms_candidates: true,
-            shrinks_losses: false,
+            reduces_losses: false,
             announces_at_once: false,
             reduces_again: true,
         },
@@ -197,8 +196,8 @@ impl Profile {
         has_output_seams: true,
         imitates_servers: false,
         runs_commands: true,
-        own_kinds: &[NamedKind::SignalTerm, NamedKind::ThreadRests, NamedKind::UnknownName],
-        implied_kinds: &[NamedKind::TcpReset],
+        own_kinds: &[ChaosKind::SignalTerm, ChaosKind::ThreadRests, ChaosKind::UnknownName],
+        implied_kinds: &[ChaosKind::TcpReset],
         has_typed_messages: false,
         has_client_nodes: true,
         client_timeout: Some(Span::secs(3)),
@@ -220,7 +219,7 @@ impl Profile {
             limit_percent: 150,
             adapts_limit: false,
             confirms_candidates: false,
-            shrinks_losses: true,
+            reduces_losses: true,
             announces_at_once: true,
             reduces_again: false,
         },
@@ -243,17 +242,4 @@ impl Profile {
         plan: PlanOdds::PROGRAMS,
         ..Self::MACHINES
     };
-
-    /// Returns the profile of a system. If its nodes have several forms, that with the slowest runs decides.
-    pub fn of<S: System + ?Sized>(system: &S) -> &'static Self {
-        if system.real_programs().is_some() {
-            &Self::PROGRAMS
-        } else if system.operating_system().is_some() {
-            &Self::TOKIO
-        } else if system.program_outputs().is_some() {
-            &Self::MODULES
-        } else {
-            &Self::MACHINES
-        }
-    }
 }

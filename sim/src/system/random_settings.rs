@@ -16,6 +16,7 @@ pub struct RandomSettings {
     /// The chosen settings and their values, for display.
     pub(crate) chosen: Vec<(String, String)>,
     pub(crate) rng: SeededRng,
+    pub(crate) tests_load: bool,
 }
 
 impl RandomSettings {
@@ -30,7 +31,14 @@ impl RandomSettings {
     pub(crate) const NODE_SETTINGS: &str = "node_settings";
 
     pub(crate) fn new(scenario: &Scenario, rng: SeededRng) -> Self {
-        Self { scenario: scenario.clone(), chosen: Vec::new(), rng }
+        Self { scenario: scenario.clone(), chosen: Vec::new(), rng, tests_load: false }
+    }
+
+    /// Returns true if this seed keeps the nodes busy, and has only one short fault. Choose many clients or a `workload.rate` for it.
+    /// Of two choices for one field, the first one counts.
+    #[must_use]
+    pub const fn tests_load(&self) -> bool {
+        self.tests_load
     }
 
     /// Chooses a field of `settings` from `candidates`. Returns its value, or `None` if the file sets the field.
@@ -97,7 +105,7 @@ impl RandomSettings {
         let interval = self.rng.between(Span::millis(500), Span::secs(4));
         let is_left_open =
             self.chosen.iter().any(|(chosen, _)| *chosen == format!("settings.{name}"));
-        let is_kept = !is_left_open || !self.scenario.node_settings.is_empty();
+        let is_kept = self.tests_load || !is_left_open || !self.scenario.node_settings.is_empty();
         if !random_bits.is_multiple_of(8) || is_kept {
             return;
         }

@@ -17,9 +17,6 @@
 //!
 //! Adaptive clients wait longer while the system is slow. Otherwise their retries would add to its load, and get in the way of
 //! their own earlier calls.
-//!
-//! Deliberately absent: open-loop clients. The load adapts to the system, and the number of requests in flight is
-//! bounded.
 
 #[cfg(test)]
 mod tests;
@@ -61,6 +58,11 @@ pub trait Requests {
 
     /// Interprets a reply to the client's current request.
     fn meaning(&mut self, client: Client, reply: &Self::Reply) -> ReplyMeaning;
+
+    /// Returns true if clients also follow a hint to a node that they do not call in turn, such as a worker behind a directory.
+    fn follows_any_hint(&self) -> bool {
+        false
+    }
 
     /// Returns the process of a node that the client calls.
     fn part(&self, client: Client) -> NodePart {
@@ -291,7 +293,7 @@ impl<R: Requests> RetryingClients<R> {
     /// Lets the client pause before its next request.
     fn start_pause<M: Machine>(&self, client: Client, context: &mut ClientContext<'_, M>) {
         let pause = context.rng().between(Span::ZERO, self.settings.longest_pause());
-        context.set_alarm(client, pause);
+        context.pause(client, pause);
     }
 }
 
@@ -375,7 +377,7 @@ where
             ReplyMeaning::Again { hint: Some(NodeId(node)) }
                 if !state.followed_hint
                     && node != state.current_node
-                    && node < self.settings.nodes =>
+                    && (node < self.settings.nodes || self.requests.follows_any_hint()) =>
             {
                 state.current_node = node;
                 state.followed_hint = true;

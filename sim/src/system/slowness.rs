@@ -1,6 +1,6 @@
 //! Constant slowness, and the service that a system promises under it.
 
-use crate::scenario::{ChaosKind, Delay, Duration, Fault, FaultKind, LinkKind, Scenario};
+use crate::scenario::{Delay, Duration, Fault, FaultKind, LinkKind, Scenario};
 use interregnum_core::Span;
 use std::fmt;
 
@@ -26,11 +26,11 @@ impl Slowness {
     /// A delay of only one class of messages, or between the processes of one node, is no such fault. Systems may rely on the
     /// order of these.
     pub(crate) fn is_caused_by(fault: &Fault) -> bool {
-        let Some(kind) = fault.fault_kind() else { return false };
-        let is_selective = kind
+        let is_selective = fault
+            .kind
             .message_filter()
             .is_some_and(|only| only.class.is_some() || only.links == Some(LinkKind::Parts));
-        [ChaosKind::Slow, ChaosKind::SlowDisk, ChaosKind::Delay].contains(&kind.kind())
+        matches!(fault.kind, FaultKind::Slow(_) | FaultKind::SlowDisk(_) | FaultKind::Delay(_))
             && !is_selective
     }
 
@@ -39,15 +39,17 @@ impl Slowness {
         let mut times = 1;
         let mut per_message = Span::ZERO;
         for fault in faults {
-            times = times.max(fault.slow.as_ref().map_or(1, |slow| slow.times));
-            per_message = per_message.max(fault.per_message.map_or(Span::ZERO, |time| time.0));
+            if let FaultKind::Slow(slow) = &fault.kind {
+                times = times.max(slow.times);
+                per_message = per_message.max(slow.per_message.unwrap_or_default().0);
+            }
         }
         let mut message = multiplied(scenario.network.delay, times);
         let mut sync = multiplied(scenario.disks.sync, times);
         for fault in faults {
-            match fault.fault_kind() {
-                Some(FaultKind::Delay(slow)) => message = sum(message, slow.extra),
-                Some(FaultKind::SlowDisk(slow)) => sync = sum(sync, slow.extra),
+            match &fault.kind {
+                FaultKind::Delay(slow) => message = sum(message, slow.extra),
+                FaultKind::SlowDisk(slow) => sync = sum(sync, slow.extra),
                 _ => {}
             }
         }

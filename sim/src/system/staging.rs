@@ -9,11 +9,12 @@
 
 use crate::cluster::clock::TrueTime;
 use crate::cluster::{Deployed, Deployment, PlannedConfig};
-use crate::scenario::{Mistake, NodeSettings, decode_settings};
+use crate::scenario::{Mistake, NodeSettings, Scenario, decode_settings};
 use crate::system::extra_setting::ExtraSetting;
 use crate::system::{Setup, System, Tolerance};
-use interregnum_core::NodeId;
+use interregnum_core::{NodeId, NodeSet, Span};
 use serde_json::{Map, Value};
+use std::collections::BTreeMap;
 
 /// A deployment, and the configurations that processes read when they start later.
 pub(crate) struct StagedDeployment<S: System> {
@@ -55,7 +56,8 @@ pub(crate) fn stage<S: System>(
     let ordered_settings = settings_by_time(&setup.scenario.node_settings);
     let mut mistakes = Vec::new();
     for node in NodeId::first(setup.scenario.cluster.nodes) {
-        let mut settings = ExtraSetting::others(system.extra_settings(), setup.scenario);
+        let mut settings =
+            ExtraSetting::others(system.description().extra_settings, setup.scenario);
         for (settings_index, node_settings) in settings_of(node, &ordered_settings) {
             merge_settings(&mut settings, &node_settings.settings);
             let from = TrueTime::ZERO.after(node_settings.from.0);
@@ -75,19 +77,55 @@ pub(crate) fn stage<S: System>(
 /// Returns the faults that every node tolerates. Nodes may differ in the clock error that they expect.
 pub(crate) fn tolerance<S: System>(system: &S, setup: &Setup<'_, S>) -> Tolerance {
     let mut tolerance = system.tolerance(setup);
-    let ordered_settings = settings_by_time(&setup.scenario.node_settings);
-    for node in NodeId::first(setup.scenario.cluster.nodes) {
-        let mut settings = ExtraSetting::others(system.extra_settings(), setup.scenario);
-        for (_, node_settings) in settings_of(node, &ordered_settings) {
-            merge_settings(&mut settings, &node_settings.settings);
-            if let Ok(settings) = decode_settings("settings", &settings) {
-                let node_tolerance = system.tolerance(&Setup { settings: &settings, ..*setup });
-                tolerance.clock_rate_ppm =
-                    tolerance.clock_rate_ppm.min(node_tolerance.clock_rate_ppm);
-            }
-        }
+    for settings in &settings_of_nodes(system, setup) {
+        let node_tolerance = system.tolerance(&Setup { settings, ..*setup });
+        tolerance.clock_rate_ppm = tolerance.clock_rate_ppm.min(node_tolerance.clock_rate_ppm);
     }
     tolerance
+}
+
+/// Returns the longest recovery bound of a cluster in which all nodes have the `node_settings` of one. It is zero without those.
+pub(crate) fn bound_of_other_settings<S: System>(system: &S, setup: &Setup<'_, S>) -> Span {
+    let all = settings_of_nodes(system, setup);
+    let bounds = all.iter().map(|settings| system.calm_bound(&Setup { settings, ..*setup }));
+    bounds.max().unwrap_or_default()
+}
+
+/// Returns the sets of nodes that have equal settings at present. `has_read` tells if a node has read the entry with an index.
+pub(crate) fn nodes_with_equal_settings(
+    scenario: &Scenario,
+    has_read: impl Fn(NodeId, usize) -> bool,
+) -> Vec<NodeSet> {
+    let ordered_settings = settings_by_time(&scenario.node_settings);
+    let mut groups = BTreeMap::<String, NodeSet>::new();
+    for node in NodeId::first(scenario.cluster.nodes) {
+        let mut settings = ExtraSetting::others(&[], scenario);
+        for (index, own) in settings_of(node, &ordered_settings) {
+            if has_read(node, index) {
+                merge_settings(&mut settings, &own.settings);
+            }
+        }
+        groups.entry(Value::from(settings).to_string()).or_default().insert(node);
+    }
+    groups.into_values().collect()
+}
+
+/// Returns all settings that `node_settings` give to any node at any time.
+fn settings_of_nodes<S: System>(system: &S, setup: &Setup<'_, S>) -> Vec<S::Settings> {
+    let ordered_settings = settings_by_time(&setup.scenario.node_settings);
+    let mut all = Vec::new();
+    if ordered_settings.is_empty() {
+        return all;
+    }
+    for node in NodeId::first(setup.scenario.cluster.nodes) {
+        let mut settings =
+            ExtraSetting::others(system.description().extra_settings, setup.scenario);
+        for (_, node_settings) in settings_of(node, &ordered_settings) {
+            merge_settings(&mut settings, &node_settings.settings);
+            all.extend(decode_settings("settings", &settings).ok());
+        }
+    }
+    all
 }
 
 impl<S: System> StagedDeployment<S> {

@@ -24,6 +24,15 @@ impl RunTotals<'_> {
     }
 }
 
+/// The figures that help users to choose settings.
+#[derive(Clone, Debug, Default)]
+pub struct Tuning {
+    /// The figures, as measured in runs with the present settings.
+    pub figures: Vec<TimingFigure>,
+    /// The JSON path of a setting, and the values that published formulas recommend for it.
+    pub optimum: Option<(&'static str, Recommendation)>,
+}
+
 /// A duration that depends on the settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TimingFigure {
@@ -67,6 +76,16 @@ pub enum MeasureUnit {
     Count,
     /// A share in parts per million. A smaller share is worse.
     Ppm,
+    /// A number of things in a second. A lower number is worse.
+    PerSecond,
+}
+
+impl MeasureUnit {
+    /// Returns true if a lower value is worse.
+    #[must_use]
+    pub const fn is_lower_worse(self) -> bool {
+        matches!(self, Self::Ppm | Self::PerSecond)
+    }
 }
 
 impl Measure {

@@ -1,10 +1,12 @@
 //! Clients: the calls that they make, their timing, and their reactions to answers. Clients belong to the simulator and
 //! never fail, but their calls and answers travel like messages.
 
+use super::arrivals::Arrivals;
 use crate::cluster::call_id;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::Client;
 use crate::cluster::rng::{RandomSource, SeededRng};
+use interregnum_core::mixed::{AnyMachine, Erased};
 use interregnum_core::{CallId, Machine, NodeSet, ProcessId, Span};
 
 /// The behaviour of the clients of a run.
@@ -72,6 +74,10 @@ pub(crate) struct RunningWorkload<M: Machine> {
     /// True if the workload has reported that the latest answer did no work.
     pub(crate) is_repeated_result: bool,
     pub(crate) readers: Vec<Readers>,
+    /// False if the workload has reported that the latest answer did not serve its client.
+    pub(crate) is_served: bool,
+    /// `None` without `workload.rate`, and in the calm phase.
+    pub(crate) arrivals: Option<Arrivals>,
 }
 
 impl<M: Machine> RunningWorkload<M> {
@@ -86,6 +92,8 @@ impl<M: Machine> RunningWorkload<M> {
             result: None,
             is_repeated_result: false,
             readers: Vec::new(),
+            is_served: true,
+            arrivals: None,
         }
     }
 
@@ -98,6 +106,9 @@ impl<M: Machine> RunningWorkload<M> {
 
     pub(crate) fn reseed(&mut self, seed: u64) {
         self.rng = SeededRng::new(seed, RandomSource::Workload);
+        if let Some(arrivals) = &mut self.arrivals {
+            arrivals.reseed(seed);
+        }
     }
 
     /// Lets the workload handle an event. Returns false if it reports that an answer did not serve its client.
@@ -119,7 +130,8 @@ impl<M: Machine> RunningWorkload<M> {
         callback(&mut **workload, &mut context);
         self.result = context.result;
         self.is_repeated_result = context.is_repeated_result;
-        context.served
+        self.is_served = context.served;
+        self.is_served
     }
 }
 
@@ -152,6 +164,8 @@ pub enum ResultKind {
 pub(crate) enum ClientAction<M: Machine> {
     Call { client: Client, id: CallId, to: ProcessId, call: M::Call },
     Wake { client: Client, after: Span },
+    // Without arrivals, the client begins its next request after this time.
+    Pause { client: Client, usual: Span },
     // A client waits for this time, which is longer than the limits of the system assume.
     WaitsLonger { time: Span },
 }
@@ -201,6 +215,44 @@ impl<M: Machine> ClientContext<'_, M> {
     pub fn set_alarm(&mut self, client: Client, after: Span) {
         self.actions.push(ClientAction::Wake { client, after });
     }
+
+    /// Sets the alarm of a client that has no open request, and that makes its next one when it wakes. If the scenario has a
+    /// `workload.rate`, the client wakes when a request has arrived for it, and not after the pause.
+    pub fn pause(&mut self, client: Client, usual: Span) {
+        self.actions.push(ClientAction::Pause { client, usual });
+    }
+}
+
+impl ClientContext<'_, AnyMachine> {
+    /// Calls `act` with a context for the machine `M`, and takes over all that it has done. `actions` is an empty buffer.
+    pub(super) fn with_typed<M: Machine>(
+        &mut self,
+        actions: &mut Vec<ClientAction<M>>,
+        act: impl FnOnce(&mut ClientContext<'_, M>),
+    ) {
+        let Self { now, served, result, is_repeated_result, .. } = *self;
+        let (rng, calls_made) = (&mut *self.rng, &mut *self.calls_made);
+        let mut typed =
+            ClientContext { now, rng, calls_made, actions, served, result, is_repeated_result };
+        act(&mut typed);
+        self.served = typed.served;
+        self.result = typed.result;
+        self.is_repeated_result = typed.is_repeated_result;
+        self.actions.extend(actions.drain(..).map(ClientAction::erased));
+    }
+}
+
+impl<M: Machine> ClientAction<M> {
+    fn erased(self) -> ClientAction<AnyMachine> {
+        match self {
+            Self::Call { client, id, to, call } => {
+                ClientAction::Call { client, id, to, call: Erased::new(call) }
+            }
+            Self::Wake { client, after } => ClientAction::Wake { client, after },
+            Self::Pause { client, usual } => ClientAction::Pause { client, usual },
+            Self::WaitsLonger { time } => ClientAction::WaitsLonger { time },
+        }
+    }
 }
 
 /// Clients that wait for an answer before they make the next call. After a timeout, they make the next call anyway.
@@ -224,7 +276,7 @@ impl<M: Machine, F: FnMut(Client, &mut ClientContext<'_, M>)> Workload<M> for Cl
     fn begin(&mut self, context: &mut ClientContext<'_, M>) {
         for client in 0..self.clients {
             let first_pause = context.rng().between(Span::ZERO, self.pause);
-            context.set_alarm(Client(client), first_pause);
+            context.pause(Client(client), first_pause);
         }
     }
 
@@ -240,6 +292,6 @@ impl<M: Machine, F: FnMut(Client, &mut ClientContext<'_, M>)> Workload<M> for Cl
         _: &M::Reply,
         context: &mut ClientContext<'_, M>,
     ) {
-        context.set_alarm(client, self.pause);
+        context.pause(client, self.pause);
     }
 }

@@ -10,8 +10,8 @@ use interregnum_sim::prelude::*;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-const AGENT: Part = Part(0);
-const WORKER: Part = Part(1);
+const AGENT: NodePart = NodePart(0);
+const WORKER: NodePart = NodePart(1);
 const DISK: Volume = Volume::Shared(NodeId(3));
 const LOCAL: DiskPlace = DiskPlace::local(0, 0);
 
@@ -100,7 +100,7 @@ impl Machine for Toy {
 }
 
 fn write_shared(number: u64, cx: &mut Context<'_, Toy>) {
-    let own = DiskPlace { volume: DISK, slot: Slot(u64::from(cx.me().node.0)) };
+    let own = DiskPlace { volume: DISK, slot: DiskSlot(u64::from(cx.me().node.0)) };
     // The value does not matter. The read only exists so that faults can affect it.
     cx.read(own, number);
     cx.write(own, number);
@@ -172,8 +172,26 @@ impl System for ToySystem {
     type Load = NoOptions;
     const ID: &'static str = "toy";
     const ABOUT: &'static str = "agents and workers over a shared disk";
-    const MESSAGE_CLASSES: &'static [&'static str] = &["even", "odd"];
-    const SEAMS: &'static [&'static str] = &["stored"];
+
+    const CLASSIFIER: Classifier<Self::Process> = Classifier {
+        message_class: |message| {
+            if message.is_multiple_of(2) { "even" } else { "odd" }
+        },
+        seam: |event| {
+            let stored = matches!(event, Event::Notified { notice: Notice::Stored(_), .. });
+            stored.then_some("stored")
+        },
+        ..Classifier::DEFAULT
+    };
+
+    fn description(&self) -> Description<'_> {
+        Description {
+            message_classes: &["even", "odd"],
+            seams: &["stored"],
+            parts: &["agent", "worker"],
+            ..Description::default()
+        }
+    }
 
     fn properties(&self) -> Vec<Property> {
         vec![DURABLE, ANSWERED, SAME]
@@ -228,19 +246,6 @@ impl System for ToySystem {
 
     fn resolve(&self, _: &str, _: Option<&Value>, view: View<'_, Toy>) -> Vec<ProcessId> {
         view.processes().filter(|id| id.part == WORKER && view.is_up(*id)).collect()
-    }
-
-    fn message_class(message: &u64) -> &'static str {
-        if message.is_multiple_of(2) { "even" } else { "odd" }
-    }
-
-    fn seam(event: &Event<'_, Toy>) -> Option<&'static str> {
-        let stored = matches!(event, Event::Notified { notice: Notice::Stored(_), .. });
-        stored.then_some("stored")
-    }
-
-    fn parts(&self) -> &'static [&'static str] {
-        &["agent", "worker"]
     }
 
     fn mutants(&self) -> &'static [PlantedBug] {

@@ -1,7 +1,8 @@
 //! The folder of a campaign. It contains no other files, and only one campaign can write to it at a time.
 
 use crate::files::{create_folder, write_error};
-use crate::output::report_folder::{CAMPAIGN_LOCK, lock_file, remove_temporary_files};
+use crate::output::lock::{CAMPAIGN_LOCK, lock_file, remove_temporary_files};
+use crate::output::report_folder::is_campaign;
 use std::fs::{self, File};
 use std::path::Path;
 
@@ -9,8 +10,7 @@ use std::path::Path;
 pub(super) fn claim(folder: &Path) -> Result<File, String> {
     create_folder(folder)?;
     let with_path = |error| write_error(folder, &error);
-    let path = folder.join(CAMPAIGN_LOCK);
-    if !path.exists() && fs::read_dir(folder).map_err(with_path)?.next().is_some() {
+    if !is_campaign(folder) && fs::read_dir(folder).map_err(with_path)?.next().is_some() {
         let folder = folder.display();
         return Err(format!(
             "{folder}: this folder contains other files; use --out with a new or empty folder"
@@ -19,11 +19,6 @@ pub(super) fn claim(folder: &Path) -> Result<File, String> {
     let file = lock_file(folder, CAMPAIGN_LOCK)?;
     clear_all_levels(folder);
     Ok(file)
-}
-
-/// Returns true if `folder` belongs to a campaign, even one without any run.
-pub(super) fn is_claimed(folder: &Path) -> bool {
-    folder.join(CAMPAIGN_LOCK).is_file()
 }
 
 /// Removes the temporary files of a killed campaign.

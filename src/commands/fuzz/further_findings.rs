@@ -1,4 +1,4 @@
-//! The list of findings without a folder of their own.
+//! The list of findings without a page. Their folders have only their scenarios.
 //!
 //! Each campaign has its own list. A finding is added when a run first shows it, before the journal counts that run. So
 //! no finding is lost if the campaign is killed, and none is listed twice when the campaign continues.
@@ -13,8 +13,8 @@ use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, ErrorKind, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
-/// The most findings in a list. It limits the size of the file and the memory. Later findings are only counted.
-const MAX_LISTED: usize = 1_000_000;
+/// A campaign ends when its list has this many findings. The next one must retry them all.
+pub(super) const MAX_LISTED: usize = 1_000;
 
 /// The number of digits of the campaign's fingerprint in the file name.
 const HASH_DIGITS: usize = 8;
@@ -31,24 +31,30 @@ pub(super) struct FurtherFindings {
     complete_bytes: u64,
     /// The hashes of the listed findings.
     listed: BTreeSet<Fingerprint>,
-    max_listed: usize,
 }
 
 impl FurtherFindings {
     /// Opens the list of a campaign in the folder `out`. The file is created with the first finding.
     pub(super) fn open(out: &Path, campaign: Fingerprint) -> Result<Self, String> {
-        let relative_path =
-            format!("{FINDINGS_FOLDER}/further-{}.jsonl", &campaign.to_string()[..HASH_DIGITS]);
+        let relative_path = relative_path_of(campaign);
         let path = out.join(&relative_path);
         let mut listed = BTreeSet::new();
         let complete_bytes = read_findings(&path, |further| listed.extend([further.hash]));
         let complete_bytes = complete_bytes.map_err(|error| write_error(&path, &error))?;
-        Ok(Self { relative_path, path, file: None, complete_bytes, listed, max_listed: MAX_LISTED })
+        Ok(Self { relative_path, path, file: None, complete_bytes, listed })
     }
 
-    /// Adds a finding if it is not listed yet and the list is not full.
+    pub(super) fn contains(&self, further: &FurtherFinding) -> bool {
+        self.listed.contains(&further.hash)
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.listed.len() >= MAX_LISTED
+    }
+
+    /// Adds a finding if it is not listed yet.
     pub(super) fn add(&mut self, further: &FurtherFinding) -> Result<(), String> {
-        if self.listed.len() >= self.max_listed || !self.listed.insert(further.hash) {
+        if !self.listed.insert(further.hash) {
             return Ok(());
         }
         self.append(further).map_err(|error| write_error(&self.path, &error))
@@ -82,6 +88,38 @@ impl FurtherFindings {
         state.further_file = (!self.listed.is_empty()).then(|| self.relative_path.clone());
         Ok(())
     }
+}
+
+fn relative_path_of(campaign: Fingerprint) -> String {
+    format!("{FINDINGS_FOLDER}/further-{}.jsonl", &campaign.to_string()[..HASH_DIGITS])
+}
+
+/// Removes the list that an earlier campaign of this version has left with the same seeds. Its findings keep their folders.
+pub(super) fn remove_list(out: &Path, campaign: Fingerprint) {
+    drop(fs::remove_file(out.join(relative_path_of(campaign))));
+}
+
+/// Returns the lists in the folder of a campaign that have findings without a folder, each with the number of those. Versions up
+/// to 0.1.6 stored no scenarios for listed findings.
+pub(super) fn lists_without_folders(
+    out: &Path,
+    set_aside: &BTreeSet<String>,
+) -> Vec<(PathBuf, u64)> {
+    let mut lists = Vec::new();
+    for entry in fs::read_dir(out.join(FINDINGS_FOLDER)).into_iter().flatten().flatten() {
+        let path = entry.path();
+        if path.extension().is_none_or(|extension| extension != "jsonl") {
+            continue;
+        }
+        let mut count = 0;
+        let result = read_findings(&path, |further| {
+            count += u64::from(!further.has_folder && !set_aside.contains(&further.id));
+        });
+        if count > 0 || result.is_err() {
+            lists.push((path, count));
+        }
+    }
+    lists
 }
 
 /// Calls `on_finding` with each finding in the list at `path`. Returns the length of the complete lines in bytes.
@@ -119,13 +157,13 @@ mod tests {
             what: "two leaders".to_owned(),
             replay: "interregnum replay one.json --seed 0x7".to_owned(),
             hash: Fingerprint(number),
+            has_folder: true,
         }
     }
 
     /// Adds these findings as a resumed campaign does, and returns the list.
-    fn add(out: &Path, numbers: std::ops::Range<u128>, max_listed: usize) -> Vec<u128> {
-        let mut list =
-            FurtherFindings { max_listed, ..FurtherFindings::open(out, Fingerprint(1)).unwrap() };
+    fn add(out: &Path, numbers: std::ops::Range<u128>) -> Vec<u128> {
+        let mut list = FurtherFindings::open(out, Fingerprint(1)).unwrap();
         for number in numbers {
             list.add(&further(number)).unwrap();
         }
@@ -137,14 +175,13 @@ mod tests {
     #[test]
     fn each_finding_is_listed_once_even_after_a_crash() {
         let out = tempfile::tempdir().unwrap();
-        assert_eq!(add(out.path(), 0..0, 9), []);
+        assert_eq!(add(out.path(), 0..0), []);
         assert_eq!(fs::read_dir(out.path()).unwrap().count(), 0, "an empty list creates no file");
-        assert_eq!(add(out.path(), 0..3, 9), [0, 1, 2]);
+        assert_eq!(add(out.path(), 0..3), [0, 1, 2]);
         let path = FurtherFindings::open(out.path(), Fingerprint(1)).unwrap().path;
         let complete_bytes = fs::read(&path).unwrap();
         fs::write(&path, &complete_bytes[..complete_bytes.len() - 9]).unwrap();
-        assert_eq!(add(out.path(), 0..3, 9), [0, 1, 2]);
+        assert_eq!(add(out.path(), 0..3), [0, 1, 2]);
         assert_eq!(fs::read(&path).unwrap(), complete_bytes);
-        assert_eq!(add(out.path(), 0..9, 5), [0, 1, 2, 3, 4], "the list has a limit");
     }
 }

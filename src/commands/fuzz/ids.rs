@@ -38,8 +38,8 @@ impl FindingIds {
     /// Reads the findings in the folder of a campaign.
     pub(super) fn read_stored(&mut self, out: &Path) {
         let entries = fs::read_dir(out.join(FINDINGS_FOLDER)).into_iter().flatten().flatten();
-        for name in BTreeSet::from_iter(entries.map(|entry| entry.file_name())) {
-            if let Some(file) = read_finding(out, &name.to_string_lossy()) {
+        for folder in BTreeSet::from_iter(entries.map(|entry| entry.path())) {
+            if let Some(file) = read_finding(&folder) {
                 let signature = file.found.signature;
                 self.stored.insert(signature.with_details_of(&file.run.outcome), signature);
             }

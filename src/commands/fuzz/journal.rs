@@ -3,6 +3,7 @@
 //! Each line contains the whole state, and the last intact line is used. A line begins with a hash of the rest, which
 //! shows if it was cut or damaged. Runs after the last intact line are repeated, with the same results.
 
+use super::code::Code;
 use crate::files::{persist, sync_folder, write_error, write_temporary_file};
 use crate::output::report_folder::JOURNAL_FILE;
 use interregnum_core::Fingerprint;
@@ -22,6 +23,8 @@ use std::time::SystemTime;
 const MAX_LINES: u64 = 16;
 /// A journal is also replaced beyond this size. Each scenario adds about 10 kB to a line.
 const MAX_BYTES: u64 = 2 << 20;
+/// This empty file says that a later command has begun in the folder of the journal. Even a full disk mostly has room for it.
+const WITHDRAWN_FILE: &str = "journal-withdrawn";
 
 /// The part of a campaign's state that its results do not contain. Both lists have indices of scenarios.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -38,17 +41,33 @@ pub(super) struct Schedule {
     pub(super) started_at: Option<SystemTime>,
     /// The time at which a command last worked on the campaign. Journals of earlier versions do not have it.
     pub(super) ran_at: Option<SystemTime>,
-    /// The stamp of the command's own file. It is no part of the campaign's identity, because each shard may build its own.
-    pub(super) build: Option<String>,
-    /// The hash of the programs' folders. It is no part of the campaign's identity, because each shard may build its own.
+    /// The code that has made the runs. Journals of earlier versions do not have it.
+    pub(super) code: Option<Code>,
+    /// The hash of the programs' folders, which only journals of earlier versions have.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) root_hash: Option<String>,
+    /// True if `report` has written the journal, and not `fuzz`.
+    #[serde(default)]
+    pub(super) is_report: bool,
+    /// The names of the findings that the folder had when the campaign began.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) earlier_findings: BTreeSet<String>,
+    /// The first mistake of each stored scenario that cannot be run, by its path in the campaign's folder.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) unreadable: BTreeMap<String, String>,
     /// The ids of `--set-aside`. They decide how runs are counted, so a campaign cannot continue with others.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) set_aside: BTreeSet<String>,
     /// For each system, the run with which the self-test of an earlier campaign last caught a planted bug.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) earlier_catches: BTreeMap<String, EarlierCatch>,
+}
+
+impl Schedule {
+    /// Returns true if the journal is that of a merged report. Earlier versions marked only those of several shards.
+    pub(super) const fn is_of_report(&self, results: &CampaignResults) -> bool {
+        self.is_report || results.merged
+    }
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -87,6 +106,7 @@ impl Journal {
         };
         let file = write_first_line().map_err(|error: io::Error| write_error(&path, &error))?;
         persist(file, &path)?;
+        _ = std::fs::remove_file(folder.join(WITHDRAWN_FILE));
         sync_folder(folder);
         let file = File::options().append(true).open(&path);
         let file = file.map_err(|error| write_error(&path, &error))?;
@@ -124,12 +144,30 @@ pub(super) struct JournalContent {
     pub(super) damage: Option<String>,
 }
 
+/// Keeps the journal in `folder` from passing until it is replaced.
+pub(super) fn withdraw(folder: &Path) -> Result<(), String> {
+    let path = folder.join(WITHDRAWN_FILE);
+    File::create(&path).map_err(|error| write_error(&path, &error))?;
+    sync_folder(folder);
+    Ok(())
+}
+
 /// Reads the journal in `folder`. A missing journal is no error.
 pub(super) fn read(folder: &Path) -> io::Result<JournalContent> {
-    match File::open(folder.join(JOURNAL_FILE)) {
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(JournalContent::default()),
-        file => read_lines(BufReader::new(file?)),
+    let mut content = match File::open(folder.join(JOURNAL_FILE)) {
+        Err(error) if error.kind() == ErrorKind::NotFound => JournalContent::default(),
+        file => read_lines(BufReader::new(file?))?,
+    };
+    if let Some((state, _)) = &mut content.state
+        && !state.interrupted
+        && state.stopped.is_empty()
+        && folder.join(WITHDRAWN_FILE).exists()
+    {
+        state
+            .stopped
+            .push("a later command in the folder of this campaign has not ended".to_owned());
     }
+    Ok(content)
 }
 
 /// Returns the state in the last intact line, and counts the damaged lines. A crash can cut the last line while it is

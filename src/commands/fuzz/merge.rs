@@ -1,207 +1,199 @@
 //! Merges the shards of a campaign that ran on several machines. It reads only their journals, so killed shards can be
 //! merged, too.
 
+use super::account::{CampaignFolder, account_for, account_for_copies};
 use super::findings::{FINDINGS_FOLDER, SMALLEST_FILE, place_finding_file, plain_id};
-use super::folder;
 use super::further_findings::{self, FurtherFindings};
 use super::journal::{self, Entry, Journal, JournalContent, Schedule};
 use super::report::report_results;
-use crate::Program;
+use super::{folder, stored_findings};
 use crate::args::{ReportArgs, ResultFormat};
 use crate::exit::CliResult;
 use crate::files::{path_error, temporary_file, write_error};
 use crate::io::Io;
-use crate::output::report_folder::{JOURNAL_FILE, LIST_FILE, remove_report};
+use crate::output::file_list::LIST_FILE;
+use crate::output::report_folder::{JOURNAL_FILE, is_campaign};
 use interregnum_core::Span;
 use interregnum_reports::format_time;
-use interregnum_reports::fuzz::{CampaignResults, FoundBug, FurtherFinding, merge_campaign};
+use interregnum_reports::fuzz::{
+    Account, CampaignResults, FoundBug, FurtherFinding, merge_campaign,
+};
 use interregnum_reports::terminal::Verbosity;
-use interregnum_sim::outcome::verdict::Verdict;
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Component, Path, PathBuf};
+use std::collections::BTreeSet;
+use std::path::{Component, Path};
 use std::time::SystemTime;
 use std::{fs, io};
 
-/// Without `--max-age`, an older shard gets a note. It is probably from an earlier night.
-const NOTED_AGE: Span = Span::secs(12 * 3600);
-
-/// Writes the report on a campaign whose shards are in these folders.
-pub(crate) fn merge(program: &Program, args: &ReportArgs, io: &mut Io) -> CliResult {
-    let paths = args.paths.as_slice();
-    let out = args.out.as_deref();
-    let max_age = args.max_age.map(|age| age.0);
-    let only_folder = match paths {
-        [only] => Some(only.as_path()),
-        _ => None,
-    };
-    let out = out.or(only_folder).ok_or("use --out with a folder for the report on all shards")?;
-    let (_lock, campaign, schedule) = merge_parts(paths, out, max_age, io)?;
-    let format = ResultFormat::Human;
-    let verbosity = Verbosity::Normal;
-    Ok(report_results(program, &campaign, &schedule, out, format, verbosity, io))
+/// A folder whose journal can be read.
+struct Part<'p> {
+    path: &'p Path,
+    results: CampaignResults,
+    schedule: Schedule,
+    /// False once it is left out.
+    is_counted: bool,
 }
 
-/// Merges the shards into the folder `out`. Returns the lock on that folder and the merged results. The caller keeps the
-/// lock until the report is written. A single shard can also get its report in its own folder.
-fn merge_parts(
-    paths: &[PathBuf],
-    out: &Path,
-    max_age: Option<Span>,
-    io: &mut Io,
-) -> Result<(fs::File, CampaignResults, Schedule), String> {
-    let is_separate_report = !paths.iter().any(|path| path == out);
-    if !is_separate_report && paths.len() > 1 {
+impl Part<'_> {
+    fn leave_out(&mut self, reason: &str, io: &mut Io) {
+        self.is_counted = false;
+        io.print_note_line(&format!("{}: left out, because {reason}", self.path.display()));
+    }
+
+    /// Returns all that the shards of one campaign have in common, apart from their code.
+    fn campaign(&self) -> impl PartialEq {
+        let CampaignResults { campaign, name, shards, .. } = &self.results;
+        let Schedule { set_aside, root_hash, .. } = &self.schedule;
+        (campaign, name, shards.first().map(|shard| shard.of), set_aside, root_hash)
+    }
+
+    fn written_at(&self) -> Option<SystemTime> {
+        fs::metadata(self.path.join(JOURNAL_FILE)).and_then(|journal| journal.modified()).ok()
+    }
+
+    /// Returns the time since the shard last ran.
+    fn age(&self) -> Span {
+        let ran_at = self.schedule.ran_at.or_else(|| self.written_at());
+        let age = ran_at.and_then(|time| time.elapsed().ok()).unwrap_or_default();
+        Span::nanos(u64::try_from(age.as_nanos()).unwrap_or(u64::MAX))
+    }
+}
+
+/// Writes the report on a campaign whose shards are in these folders. A single shard can also get its report in its own folder.
+pub(crate) fn merge(args: &ReportArgs, io: &mut Io) -> CliResult {
+    let out = match (&args.out, args.paths.as_slice()) {
+        (Some(out), _) | (None, [out]) => out,
+        _ => return Err("use --out with a folder for the report on all shards".into()),
+    };
+    let is_separate = !args.paths.contains(out);
+    if !is_separate && args.paths.len() > 1 {
         let out = out.display();
-        return Err(format!("{out}: this folder is one of the shards; use --out with another one"));
+        return Err(
+            format!("{out}: this folder is one of the shards; use --out with another one").into()
+        );
     }
-    if is_separate_report && has_own_findings(out) {
-        return Err(format!(
-            "{}: a campaign has stored its findings in this folder; use --out with another one",
-            out.display()
-        ));
+    if is_separate && has_own_findings(out) {
+        let out = out.display();
+        let advice = "use --out with another one";
+        return Err(
+            format!("{out}: a campaign has stored its findings in this folder; {advice}").into()
+        );
     }
-    let mut parts = Vec::new();
-    let mut schedules = BTreeMap::new();
-    let mut failed_paths = Vec::new();
-    let mut reason = "no journal can be read";
-    for path in paths {
-        let Some((part, schedule)) = read_part(path, io)? else { continue };
-        if part.verdict() == Some(Verdict::Failed) {
-            failed_paths.push(path);
-        }
-        let age = age_of(path, &schedule);
-        if max_age.is_some_and(|max_age| age > max_age) {
-            reason = "no shard has run within --max-age";
-            let age = format_time(age.as_nanos());
-            let path = path.display();
-            io.print_note_line(&format!("{path}: left out, because it last ran {age} ago"));
-            continue;
-        }
-        schedules.insert(path.display().to_string(), schedule);
-        parts.push((path.clone(), part));
-    }
-    if parts.is_empty() {
-        if is_separate_report && folder::is_claimed(out) {
-            // The report of an earlier campaign must not be taken for the result of this one.
-            let _lock = folder::claim(out)?;
-            remove_report(out)?;
-        }
-        return Err(format!("there is nothing to report: {reason}"));
-    }
-    for path in remove_other_campaigns(&mut parts, &schedules) {
-        let path = path.display().to_string();
-        schedules.remove(&path);
-        io.print_note_line(&format!(
-            "{path}: left out, because it has another campaign: its version, scenarios, seeds, \
-             number of shards or --set-aside differ"
-        ));
-    }
-    let named = parts.iter().map(|(path, part)| (path.display().to_string(), part.clone()));
-    let (mut campaign, duplicates) = merge_campaign(named.collect())?;
-    for path in duplicates {
-        // A folder that was named twice counts once.
-        if parts.iter().filter(|(other, _)| other.display().to_string() == path).count() == 1 {
-            schedules.remove(&path);
-        }
-        io.print_note_line(&format!("{path}: left out, because another folder has the same shard"));
-    }
-    for path in failed_paths {
-        if parts.iter().all(|(kept, _)| kept != path) {
-            campaign.stopped.push(format!(
-                "{} has failed, and is left out; retry its findings with `fuzz --out`, or remove \
-                 the folder",
-                path.display()
-            ));
-        }
-    }
-    note_doubtful_parts(&schedules, max_age.is_some(), io);
-    let ran_at = schedules.values().filter_map(|part| part.ran_at).min();
-    let mut schedule = Schedule { ran_at, ..Schedule::default() };
-    for part in schedules.into_values() {
-        schedule.set_aside = part.set_aside;
-        schedule.chaos_scenarios = part.chaos_scenarios;
-        schedule.started_at = schedule.started_at.max(part.started_at);
-        schedule.course.merge(&part.course);
-    }
-    let lock = folder::claim(out)?;
-    if is_separate_report {
+    let (parts, mut campaign, schedule) = merge_parts(args, io)?;
+    let _lock = folder::claim(out)?;
+    if is_separate {
+        account_for_copies(out, &args.paths, &schedule.set_aside, &mut campaign.account)?;
+        // This marks the copies of findings as such, even if the command is killed.
+        Journal::create(out, &Entry { state: &campaign, schedule: &schedule })?;
         for finding in &campaign.findings {
             copy_finding(finding, &parts, out)?;
         }
         list_further_findings(&mut campaign, &parts, out)?;
         Journal::create(out, &Entry { state: &campaign, schedule: &schedule })?;
     }
-    Ok((lock, campaign, schedule))
+    Ok(report_results(&campaign, &schedule, out, ResultFormat::Human, Verbosity::Normal, io))
 }
 
-/// Returns true if `fuzz`, and not `report`, has written findings into this folder.
-fn has_own_findings(path: &Path) -> bool {
-    let state = journal::read(path).ok().and_then(|content| content.state);
-    // Only `fuzz` records its build.
-    state
-        .is_some_and(|(results, schedule)| schedule.build.is_some() && !results.findings.is_empty())
-}
-
-fn written_at(path: &Path) -> Option<SystemTime> {
-    fs::metadata(path.join(JOURNAL_FILE)).and_then(|journal| journal.modified()).ok()
-}
-
-/// Returns the time since the shard in this folder last ran.
-fn age_of(path: &Path, schedule: &Schedule) -> Span {
-    let ran_at = schedule.ran_at.or_else(|| written_at(path));
-    let age = ran_at.and_then(|time| time.elapsed().ok()).unwrap_or_default();
-    Span::nanos(u64::try_from(age.as_nanos()).unwrap_or(u64::MAX))
-}
-
-/// Names the shards that may be from an earlier night, although they have the seeds of the others.
-fn note_doubtful_parts(schedules: &BTreeMap<String, Schedule>, has_max_age: bool, io: &mut Io) {
-    let Some((latest_path, latest)) = schedules.iter().max_by_key(|(_, part)| part.ran_at) else {
-        return;
-    };
-    for (path, part) in schedules.iter().filter(|(_, part)| part.ran_at.is_some()) {
-        let age = age_of(Path::new(path), part);
-        if !has_max_age && age > NOTED_AGE {
-            io.print_note_line(&format!(
-                "{path}: these results are {} old; to leave out the shards of earlier nights, \
-                 add --max-age 12h",
-                format_time(age.as_nanos())
-            ));
-        }
-        if part.root_hash.is_some()
-            && latest.root_hash.is_some()
-            && part.root_hash != latest.root_hash
-        {
-            io.print_note_line(&format!(
-                "{path}: this shard had other files in the folders of the programs than \
-                 {latest_path}"
-            ));
+/// Returns the shards that count, and their merged results. The findings of all folders are accounted for.
+fn merge_parts<'a>(
+    args: &'a ReportArgs,
+    io: &mut Io,
+) -> Result<(Vec<Part<'a>>, CampaignResults, Schedule), String> {
+    let mut parts = Vec::new();
+    let mut without_journal = Vec::new();
+    for path in BTreeSet::from_iter(&args.paths) {
+        match read_part(path, io)? {
+            Some((results, schedule)) => {
+                parts.push(Part { path, results, schedule, is_counted: true })
+            }
+            None => without_journal.push(path),
         }
     }
+    let mut schedule = choose_parts(&mut parts, args, io)?;
+    let counted = parts.iter().filter(|part| part.is_counted);
+    let named = counted.map(|part| (part.path.display().to_string(), part.results.clone()));
+    let (mut campaign, duplicates) = merge_campaign(named.collect())?;
+    let mut account = Account::default();
+    for part in &mut parts {
+        if duplicates.contains(&part.path.display().to_string()) {
+            part.leave_out("another folder has the same shard", io);
+        }
+        let journal = Some((&part.results, &part.schedule));
+        let folder = CampaignFolder { path: part.path, journal, is_counted: part.is_counted };
+        account_for(&folder, &schedule.set_aside, &mut account);
+    }
+    for path in without_journal {
+        let folder = CampaignFolder { path, journal: None, is_counted: false };
+        account_for(&folder, &schedule.set_aside, &mut account);
+    }
+    campaign.account = account;
+    parts.retain(|part| part.is_counted);
+    schedule.ran_at = parts.iter().filter_map(|part| part.schedule.ran_at).min();
+    for part in &parts {
+        schedule.course.merge(&part.schedule.course);
+    }
+    Ok((parts, campaign, schedule))
 }
 
-/// Keeps the campaign that started last, and returns the paths of the others. The folder of a machine that never
-/// started still has a shard of an earlier campaign.
-fn remove_other_campaigns(
-    parts: &mut Vec<(PathBuf, CampaignResults)>,
-    schedules: &BTreeMap<String, Schedule>,
-) -> Vec<PathBuf> {
-    let schedule_of = |path: &Path| schedules.get(&path.display().to_string());
-    let identity = |path: &Path, part: &CampaignResults| {
-        let set_aside = schedule_of(path).map(|schedule| &schedule.set_aside);
-        (part.campaign, part.shards.first().map(|shard| shard.of), set_aside)
-    };
-    let started_at = |path: &Path| schedule_of(path)?.started_at;
-    // Journals of earlier versions have no start, and a copy changes the times of their files.
-    let part_count =
-        |wanted| parts.iter().filter(|(path, part)| identity(path, part) == wanted).count();
-    let kept = parts.iter().max_by_key(|(path, part)| {
+/// Leaves out all shards but those of one campaign and one code, and returns what they have in common. The folder of a machine
+/// that never started still has a shard of an earlier campaign.
+fn choose_parts(
+    parts: &mut [Part<'_>],
+    args: &ReportArgs,
+    io: &mut Io,
+) -> Result<Schedule, String> {
+    let mut reason = "no journal can be read".to_owned();
+    for part in parts.iter_mut() {
+        if let Some(name) = args.campaign.as_ref().filter(|_| part.results.name != args.campaign) {
+            reason = format!("no shard of the campaign {name} has started");
+            part.leave_out(&format!("it does not belong to the campaign {name}"), io);
+        } else if args.max_age.is_some_and(|max_age| part.age() > max_age.0) {
+            reason = "no shard has run within --max-age".to_owned();
+            part.leave_out(&format!("it last ran {} ago", format_time(part.age().as_nanos())), io);
+        }
+    }
+    let counted = || parts.iter().enumerate().filter(|(_, part)| part.is_counted);
+    let latest = counted().max_by_key(|(_, part)| {
         // A short campaign in one piece, such as a trial, must not displace the shards that the user wants merged.
-        let has_parts = part.shards.first().is_some_and(|shard| shard.of > 1);
-        (has_parts, started_at(path), part_count(identity(path, part)), written_at(path))
+        let has_shards = part.results.shards.first().is_some_and(|shard| shard.of > 1);
+        let started_at = part.schedule.started_at;
+        // Journals of earlier versions have no start, and a copy changes the times of their files.
+        let same = counted()
+            .filter(|(_, other)| started_at.is_none() && other.campaign() == part.campaign());
+        (has_shards, started_at, same.count(), part.written_at())
     });
-    let kept = kept.map(|(path, part)| identity(path, part));
-    let others = parts.extract_if(.., |(path, part)| Some(identity(path, part)) != kept);
-    others.map(|(path, _)| path).collect()
+    let (_, latest) = latest.ok_or(format!("there is nothing to report: {reason}"))?;
+    let mut schedule = Schedule {
+        is_report: true,
+        started_at: latest.schedule.started_at,
+        chaos_scenarios: latest.schedule.chaos_scenarios.clone(),
+        set_aside: latest.schedule.set_aside.clone(),
+        root_hash: latest.schedule.root_hash.clone(),
+        code: latest.schedule.code.clone(),
+        ..Schedule::default()
+    };
+    let mut left_out = Vec::new();
+    for (index, part) in counted() {
+        if part.campaign() != latest.campaign() {
+            let differences =
+                "its name, version, scenarios, seeds, number of shards or --set-aside differ";
+            left_out.push((index, format!("it has another campaign: {differences}")));
+        } else if let (Some(code), Some(other)) = (&mut schedule.code, &part.schedule.code)
+            && let Err(difference) = code.merge(other)
+        {
+            left_out.push((index, format!("{difference} than the latest shard")));
+        }
+    }
+    for (index, reason) in left_out {
+        parts[index].leave_out(&reason, io);
+    }
+    Ok(schedule)
+}
+
+/// Returns true if `fuzz`, and not `report`, may have written findings into this folder.
+fn has_own_findings(path: &Path) -> bool {
+    let state = journal::read(path).ok().and_then(|content| content.state);
+    let is_report = state.is_some_and(|(results, schedule)| schedule.is_of_report(&results));
+    !is_report && !stored_findings::list(path).is_empty()
 }
 
 /// Reads the journal of a shard. If none of its lines can be used, the shard is left out, and the report lists it as
@@ -216,7 +208,7 @@ fn read_part(path: &Path, io: &mut Io) -> Result<Option<(CampaignResults, Schedu
             if state.is_some() { "its last intact line is used" } else { "this shard is left out" };
         io.print_note_line(&format!("{journal}: the journal is damaged: {damage}; {next}"));
     } else if state.is_none() {
-        if !folder::is_claimed(path) {
+        if !is_campaign(path) {
             return Err(format!("{}: there is no campaign in this folder", path.display()));
         }
         io.print_note_line(&format!(
@@ -230,7 +222,7 @@ fn read_part(path: &Path, io: &mut Io) -> Result<Option<(CampaignResults, Schedu
 /// folders.
 fn list_further_findings(
     campaign: &mut CampaignResults,
-    parts: &[(PathBuf, CampaignResults)],
+    parts: &[Part<'_>],
     out: &Path,
 ) -> Result<(), String> {
     let mut list = FurtherFindings::open(out, campaign.campaign)?;
@@ -242,7 +234,7 @@ fn list_further_findings(
             added = list.add(&further);
         }
     };
-    for (path, part) in parts {
+    for Part { path, results: part, .. } in parts {
         for finding in &part.findings {
             add(FurtherFinding::from(finding));
         }
@@ -258,21 +250,17 @@ fn list_further_findings(
 
 /// Copies the folder of a finding from the shard that found it first, and the smallest scenario from the shard that
 /// has it.
-fn copy_finding(
-    finding: &FoundBug,
-    parts: &[(PathBuf, CampaignResults)],
-    out: &Path,
-) -> Result<(), String> {
+fn copy_finding(finding: &FoundBug, parts: &[Part<'_>], out: &Path) -> Result<(), String> {
     // The id of an earlier version may lead out of the folder.
     let stays_inside =
         Path::new(&finding.id).components().all(|it| matches!(it, Component::Normal(_)));
     let name = if stays_inside { finding.id.clone() } else { plain_id(&finding.id) };
     let target = out.join(FINDINGS_FOLDER).join(name);
     let folder_of = |matches: &dyn Fn(&FoundBug) -> bool| {
-        let part = parts.iter().find(|(_, part)| {
-            part.findings.iter().any(|other| other.id == finding.id && matches(other))
+        let part = parts.iter().find(|part| {
+            part.results.findings.iter().any(|other| other.id == finding.id && matches(other))
         });
-        part.map(|(path, _)| path.join(FINDINGS_FOLDER).join(&finding.id))
+        part.map(|part| part.path.join(FINDINGS_FOLDER).join(&finding.id))
     };
     if let Some(from) =
         folder_of(&|other| other.seed == finding.seed && other.scenario == finding.scenario)

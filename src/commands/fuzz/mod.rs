@@ -5,6 +5,7 @@
 //! ```
 //! The journal records each step, so that a killed campaign can continue.
 
+mod account;
 mod code;
 mod findings;
 mod folder;
@@ -14,10 +15,12 @@ mod journal;
 mod merge;
 mod report;
 mod resume;
+mod retries;
 mod self_test;
 mod session;
 mod source;
 mod status;
+mod stored_findings;
 
 pub(super) use merge::merge;
 
@@ -25,16 +28,18 @@ use super::start_threads;
 use crate::Program;
 use crate::args::{CampaignSeed, FuzzArgs, ShardChoice, verbosity};
 use crate::exit::{CliError, CliResult, Exit};
+use crate::files::write_error;
 use crate::input;
 use crate::io::Io;
-use crate::output::report_folder::remove_report;
 use crate::signals::catch_interrupts;
 use crate::workload::describe_untried;
+use account::{CampaignFolder, account_for};
+use code::Code;
 use findings::RETRY_SEEDS;
 use ids::FindingIds;
 use interregnum_core::Fingerprint;
 use interregnum_reports::ScenarioSummary;
-use interregnum_reports::fuzz::CampaignResults;
+use interregnum_reports::fuzz::{Account, CampaignResults};
 use interregnum_sim::campaign::Seeds;
 use interregnum_sim::campaign::fuzz::{FuzzCampaign, Shard};
 use interregnum_sim::registry::LoadedScenario;
@@ -42,6 +47,8 @@ use interregnum_sim::scenario::{ExpectedResult, Scenario};
 use journal::Schedule;
 use rayon::ThreadPool;
 use report::report_results;
+pub(super) use report::{is_merged_report, withdraw_campaign};
+use retries::Retries;
 use session::CampaignSession;
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -51,50 +58,59 @@ struct CampaignPlan<'s> {
     program: &'s Program,
     args: &'s FuzzArgs,
     paths: Vec<PathBuf>,
-    /// The scenarios given by the user, then the findings of earlier campaigns.
+    /// The scenarios given by the user.
     scenarios: Vec<LoadedScenario>,
-    /// The number of scenarios given by the user.
-    given_count: usize,
     first_seed: u64,
     shard: Shard,
     pool: ThreadPool,
     ids: FindingIds,
-    /// The hash of the folders of real programs.
-    root_hash: Option<String>,
+    /// The campaign's folder, without symbolic links.
+    real_out: PathBuf,
+}
+
+/// How far a campaign has got.
+struct Progress {
+    state: CampaignResults,
+    schedule: Schedule,
+    retries: Retries,
 }
 
 /// Runs scenarios with new seeds.
 pub(crate) fn fuzz(program: &Program, args: &FuzzArgs, io: &mut Io) -> CliResult {
     let mut plan = CampaignPlan::new(program, args, io)?;
     let _lock = folder::claim(&args.out)?;
-    let state = plan.load_state(io)?;
+    plan.real_out = args.out.canonicalize().map_err(|error| write_error(&args.out, &error))?;
+    let progress = plan.load_progress(io)?;
     plan.ids.read_stored(&args.out);
     if io.handles_signals() {
-        // The first line of the journal may already exceed a limit on the size of files.
         catch_interrupts();
     }
-    let session = CampaignSession::begin(&plan, state, io)?;
-    // If this campaign is killed, the report of an earlier one must not be taken for its own.
-    remove_report(&args.out)?;
-    let (state, schedule) = session.run();
+    let (mut state, schedule) = CampaignSession::begin(&plan, progress, io)?.run();
+    let mut account = Account::default();
+    let folder =
+        CampaignFolder { path: &args.out, journal: Some((&state, &schedule)), is_counted: true };
+    account_for(&folder, &schedule.set_aside, &mut account);
+    state.account = account;
     let verbosity = verbosity(args.output.quiet, args.verbose);
-    Ok(report_results(program, &state, &schedule, &args.out, args.output.format, verbosity, io))
+    Ok(report_results(&state, &schedule, &args.out, args.output.format, verbosity, io))
 }
 
 /// Returns the first seed of a new campaign.
 fn first_seed(args: &FuzzArgs) -> u64 {
     let skipped = args.seeds.map_or(0, |seeds| seeds.first);
-    let number = match args.seed {
-        None => return skipped,
-        Some(CampaignSeed::Number(number)) => number,
+    // A hash, so that two numbers that follow each other, such as dates, do not give overlapping seeds.
+    let hash = match args.seed {
+        None => match &args.campaign {
+            Some(name) => Fingerprint::of(name.as_str()),
+            None => return skipped,
+        },
+        Some(CampaignSeed::Number(number)) => Fingerprint::of(&number),
         Some(CampaignSeed::Auto) => {
             let now = UNIX_EPOCH.elapsed().unwrap_or_default();
-            u64::try_from(now.as_nanos()).unwrap_or_default()
+            Fingerprint::of(&u64::try_from(now.as_nanos()).unwrap_or_default())
         }
     };
-    // A hash, so that two numbers that follow each other, such as dates, do not give overlapping seeds.
-    let hash = u64::try_from(Fingerprint::of(&number).0 >> 64).unwrap_or_default();
-    hash.wrapping_add(skipped)
+    u64::try_from(hash.0 >> 64).unwrap_or_default().wrapping_add(skipped)
 }
 
 impl<'s> CampaignPlan<'s> {
@@ -148,129 +164,85 @@ impl<'s> CampaignPlan<'s> {
             io.print_note_line(&format!("shard {shard}, chosen by {variable}"));
         }
         if args.seed == Some(CampaignSeed::Auto) && shard != Shard::WHOLE {
-            return Err("all shards of a campaign need the same --seed; give a number in place of `auto`, such as the id of the job".into());
+            return Err("all shards of a campaign need the same seeds; in place of `--seed auto`, give each the same `--campaign`, such as the id of the job".into());
         }
         let first_seed = first_seed(args);
         let (paths, scenarios): (_, Vec<_>) = scenarios.into_iter().unzip();
-        let given_count = scenarios.len();
         let ids = FindingIds::new(&args.set_aside);
-        let mut root_hash = args.root_hash.clone();
-        if let Some(folder) = &args.programs_folder {
-            *root_hash.get_or_insert_default() += &code::hash_programs_folder(folder).to_string();
-        }
-        Ok(Self {
-            program,
-            args,
-            paths,
-            scenarios,
-            given_count,
-            first_seed,
-            shard,
-            pool,
-            ids,
-            root_hash,
-        })
+        let real_out = PathBuf::new();
+        Ok(Self { program, args, paths, scenarios, first_seed, shard, pool, ids, real_out })
     }
 
-    /// Returns the progress of the campaign: from the journal, or none for a new campaign. Adds the findings of earlier
-    /// campaigns to the scenarios.
-    fn load_state(&mut self, io: &mut Io) -> Result<(CampaignResults, Schedule), String> {
-        let out = &self.args.out;
-        let (mut earlier, schedule) = self.load_journal(io)?;
+    /// Returns the progress of the campaign: from the journal, or that of a new campaign.
+    fn load_progress(&mut self, io: &mut Io) -> Result<Progress, String> {
+        let (continued, mut schedule) = self.load_journal(io)?;
         let has_chaos = |index: &usize| self.scenarios[*index].scenario.chaos.is_some();
-        let chaos_scenarios = Some((0..self.given_count).filter(has_chaos).collect());
-        let mut schedule = Schedule {
-            chaos_scenarios,
-            ran_at: Some(SystemTime::now()),
-            build: code::build_stamp(),
-            root_hash: self.root_hash.clone(),
-            set_aside: self.ids.set_aside.clone(),
-            ..schedule
-        };
-        schedule.started_at.get_or_insert_with(SystemTime::now);
-        let finding_paths = match &earlier {
-            Some(earlier) => {
-                // The journal has paths as text, which loses bytes that are not UTF-8.
-                let folder = out.display().to_string();
-                let to_path = |text: &str| match Path::new(text).strip_prefix(&folder) {
-                    Ok(below) => out.join(below),
-                    Err(_) => PathBuf::from(text),
-                };
-                let retried = earlier.known_findings().map(|summary| to_path(&summary.case.path));
-                retried.map(|path| findings::file_to_resume(out, path)).collect()
-            }
-            None => self.files_to_retry(io)?,
-        };
-        for path in finding_paths {
-            if let Ok(loaded) = input::try_load_scenario(self.program, &path) {
-                self.paths.push(path);
-                self.scenarios.push(loaded);
-            } else {
-                let path = path.display();
-                io.print_note_line(&format!(
-                    "{path}: this earlier finding can no longer be read and is left out"
-                ));
-                if let Some(earlier) = &mut earlier {
-                    earlier.remove_known_scenario(self.scenarios.len());
+        schedule.chaos_scenarios = Some((0..self.scenarios.len()).filter(has_chaos).collect());
+        schedule.ran_at = Some(SystemTime::now());
+        let mut state = self.new_state();
+        if let Some((earlier, retries)) = continued {
+            // These fields describe the present command, and the rest is continued.
+            let CampaignResults { merged, interrupted, stopped, planned, error, .. } = state;
+            let planned =
+                planned.map(|runs| runs.saturating_add(RETRY_SEEDS * earlier.known as u64));
+            state = CampaignResults { merged, interrupted, stopped, planned, error, ..earlier };
+            return Ok(Progress { state, schedule, retries });
+        }
+        schedule.started_at = schedule.ran_at;
+        schedule.code = Some(self.present_code());
+        schedule.set_aside = self.ids.set_aside.clone();
+        let stored = stored_findings::list(&self.args.out);
+        schedule.earlier_findings.extend(stored.iter().map(|finding| finding.name.clone()));
+        for id in &self.ids.set_aside {
+            let note = match stored.iter().find(|finding| account::names_finding(id, finding)) {
+                Some(finding) => {
+                    format!("{} is set aside, and is not retried", finding.folder.display())
                 }
-            }
+                None => format!(
+                    "--set-aside names {id}, but {} has no such finding",
+                    self.args.out.display()
+                ),
+            };
+            self.note(&note, io);
         }
-        let new_state = self.new_state();
-        let Some(earlier) = earlier else { return Ok((new_state, schedule)) };
-        // These fields describe the present command, and the rest is continued.
-        let CampaignResults { merged, interrupted, stopped, planned, error, .. } = new_state;
-        Ok((CampaignResults { merged, interrupted, stopped, planned, error, ..earlier }, schedule))
+        further_findings::remove_list(&self.args.out, state.campaign);
+        let mut retries = Retries::default();
+        retries.add_stored(self, &mut state, &mut schedule)?;
+        Ok(Progress { state, schedule, retries })
     }
 
-    /// Returns a scenario file for each finding of earlier campaigns that is not set aside.
-    fn files_to_retry(&self, io: &mut Io) -> Result<Vec<PathBuf>, String> {
-        let mut files = Vec::new();
-        let mut unknown_ids = self.ids.set_aside.clone();
-        for stored in findings::known_scenarios(&self.args.out)? {
-            let folder = stored.parent().unwrap_or(&stored);
-            if self.ids.set_aside.iter().any(|id| folder.ends_with(id)) {
-                unknown_ids.retain(|id| !folder.ends_with(id));
-                self.note(&format!("{} is set aside, and is not retried", folder.display()), io);
-            } else {
-                files.push(source::file_to_retry(self, stored)?);
-            }
-        }
-        for id in unknown_ids {
-            let out = self.args.out.display();
-            self.note(&format!("--set-aside names {id}, but {out} has no such finding"), io);
-        }
-        Ok(files)
+    /// Returns the code under test before the first run.
+    fn present_code(&self) -> Code {
+        Code::new(self.program, self.args.used_paths.as_ref(), &self.real_out)
     }
 
-    /// Returns the number of runs for this many seeds, including retries of earlier findings.
-    fn planned_runs(&self, seeds: u64) -> u64 {
-        let Self { scenarios, given_count, first_seed, shard, .. } = self;
-        let fuzz = FuzzCampaign {
-            scenarios: &scenarios[..*given_count],
-            first: *first_seed,
-            seeds,
-            shard: *shard,
-        };
-        fuzz.run_count().saturating_add(RETRY_SEEDS * (scenarios.len() - given_count) as u64)
+    /// Adds the empty sums of a scenario to the results.
+    fn add_summary(
+        &self,
+        state: &mut CampaignResults,
+        path: &Path,
+        loaded: &LoadedScenario,
+        first_seed: u64,
+    ) {
+        let case = self.program.scenario_info(path, loaded);
+        let seeds = Seeds { first: first_seed, count: 0 };
+        let mut summary = ScenarioSummary::new(case, &loaded.scenario, seeds);
+        if let Some(system) = self.program.registry.find(&loaded.scenario.system) {
+            summary = summary.of_system(system).with_conditions(&self.program.registry, loaded);
+        }
+        state.scenarios.push(summary.with_probes(&loaded.prepared.probes(), &state.scenarios));
     }
 
-    /// Returns the state before the first run.
+    /// Returns the state before the first run, without any retries.
     fn new_state(&self) -> CampaignResults {
-        let mut scenarios = Vec::new();
-        for (number, (path, loaded)) in self.paths.iter().zip(&self.scenarios).enumerate() {
-            // An earlier finding is tried with its own seed and those after it.
-            let own_seed = if number >= self.given_count { loaded.scenario.seed } else { None };
-            let seeds = Seeds { first: own_seed.map_or(self.first_seed, |seed| seed.0), count: 0 };
-            let case = self.program.scenario_info(path, loaded);
-            let mut summary = ScenarioSummary::new(case, &loaded.scenario, seeds);
-            if let Some(system) = self.program.registry.find(&loaded.scenario.system) {
-                summary = summary.of_system(system).with_conditions(&self.program.registry, loaded);
-            }
-            scenarios.push(summary.with_probes(&loaded.prepared.probes(), &scenarios));
-        }
-        CampaignResults {
+        let Self { scenarios, first_seed, shard, .. } = self;
+        let run_count = |Seeds { count, .. }| {
+            FuzzCampaign { scenarios, first: *first_seed, seeds: count, shard: *shard }.run_count()
+        };
+        let mut state = CampaignResults {
             of: self.program.version.clone(),
             campaign: self.identity(self.first_seed),
+            name: self.args.campaign.clone(),
             first: self.first_seed,
             shards: vec![self.shard],
             runs: 0,
@@ -281,19 +253,25 @@ impl<'s> CampaignPlan<'s> {
             further: 0,
             further_file: None,
             further_findings: 0,
-            scenarios,
-            known: self.scenarios.len() - self.given_count,
+            scenarios: Vec::new(),
+            known: 0,
+            account: Account::default(),
             merged: false,
             interrupted: true,
             stopped: Vec::new(),
-            planned: self.args.seeds.map(|seeds| self.planned_runs(seeds.count)),
+            planned: self.args.seeds.map(run_count),
             error: None,
+        };
+        for (path, loaded) in self.paths.iter().zip(scenarios) {
+            self.add_summary(&mut state, path, loaded, *first_seed);
         }
+        state
     }
 
     /// Returns a hash of everything that identifies the campaign. Its length is not part of that.
     fn identity(&self, first_seed: u64) -> Fingerprint {
-        let hashes: String = self.scenarios[..self.given_count]
+        let hashes: String = self
+            .scenarios
             .iter()
             .map(|loaded| format!("{}\n", source::content_hash(loaded)))
             .collect();

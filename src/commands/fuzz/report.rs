@@ -1,11 +1,12 @@
 //! Prints the results of a campaign, and writes the report.
 
 use super::findings;
-use super::journal::Schedule;
-use crate::Program;
+use super::journal::{self, Schedule};
 use crate::args::ResultFormat;
 use crate::exit::Exit;
 use crate::io::Io;
+use crate::output::lock::lock_folder;
+use crate::output::report_folder::CAMPAIGN_RESULTS;
 use crate::output::{github_summary, report_folder};
 use interregnum_reports::fuzz::CampaignResults;
 use interregnum_reports::terminal::Verbosity;
@@ -14,7 +15,6 @@ use std::path::Path;
 
 /// Prints and stores the results of a campaign.
 pub(super) fn report_results(
-    program: &Program,
     state: &CampaignResults,
     schedule: &Schedule,
     out: &Path,
@@ -25,11 +25,10 @@ pub(super) fn report_results(
     let mut results = with_stored_runs(state, out);
     results.list_seeds_of_parts();
     let chaos_scenarios = schedule.chaos_scenarios.as_deref();
-    let campaign = (&results, &schedule.course);
-    let json =
-        results.document_with_course(chaos_scenarios, Some(&schedule.course)).unwrap_or_default();
-    let documents = documents::of_campaign(campaign, &program.version);
-    match report_folder::write_report(out, ("fuzz.json", &json), documents, &[], io) {
+    let course = &schedule.course;
+    let json = results.document(chaos_scenarios, Some(course)).unwrap_or_default();
+    let documents = documents::of_campaign(&results, course, &state.of);
+    match report_folder::write_report(out, CAMPAIGN_RESULTS, &json, documents, io) {
         Ok(_) if verbosity == Verbosity::Quiet => {}
         Ok(page) => io.print_report_path(&page),
         Err(error) if results.stopped.is_empty() => io.fail(Exit::Usage, &error),
@@ -37,14 +36,17 @@ pub(super) fn report_results(
         Err(error) => io.fail(Exit::Inconclusive, &error),
     }
     let doubts = results.doubts();
-    let version = &program.version;
+    let version = &state.of;
     let scenarios = results.command_results(&doubts);
     match format {
-        ResultFormat::Human => io.print(&terminal::campaign(io.style(), campaign, out, verbosity)),
+        ResultFormat::Human => {
+            io.print(&terminal::campaign(io.style(), &results, course, out, verbosity))
+        }
         ResultFormat::Json => io.print(&json),
         ResultFormat::Junit => io.print(&junit::of_run(&scenarios, version).unwrap_or_default()),
         ResultFormat::Github => {
-            let summary = |max_bytes| github::campaign_summary(campaign, version, max_bytes);
+            let summary =
+                |max_bytes| github::campaign_summary(&results, course, version, max_bytes);
             let heading = github::heading("fuzz", scenarios.verdict(), scenarios.error.is_some());
             github_summary::publish(io, &heading, summary, &github::annotations(&scenarios));
         }
@@ -65,12 +67,24 @@ fn with_stored_runs(state: &CampaignResults, out: &Path) -> CampaignResults {
     for finding in &state.findings {
         let scenario = finding.seeds.first().map(|run| run.scenario);
         let summary = scenario.and_then(|scenario| results.scenarios.get_mut(scenario));
-        if let (Some(finding_file), Some(summary)) =
-            (findings::read_finding(out, &finding.id), summary)
-        {
+        let folder = findings::folder_of(out, &finding.id);
+        if let (Some(finding_file), Some(summary)) = (findings::read_finding(&folder), summary) {
             summary.kept.push(finding_file.run);
-            summary.add_explanations(findings::read_explanation(out, &finding.id));
+            summary.add_explanations(findings::read_explanation(&folder));
         }
     }
     results
+}
+
+/// Withdraws the report of a campaign's folder, and keeps its journal from passing until a command has ended there.
+pub(crate) fn withdraw_campaign(out: &Path, io: &mut Io) -> Result<(), String> {
+    report_folder::withdraw_report(out, io)?;
+    let _lock = lock_folder(out)?;
+    journal::withdraw(out)
+}
+
+/// Returns true if `report`, and not `fuzz`, has written the journal in this folder.
+pub(crate) fn is_merged_report(folder: &Path) -> bool {
+    let state = journal::read(folder).ok().and_then(|content| content.state);
+    state.is_some_and(|(results, schedule)| schedule.is_of_report(&results))
 }

@@ -1,8 +1,8 @@
 //! Decides whether a command continues a campaign of its folder, or starts a new one.
 
 use super::CampaignPlan;
-use super::code::build_stamp;
 use super::journal::{self, EarlierCatch, JournalContent, Schedule};
+use super::retries::Retries;
 use crate::args::CampaignSeed;
 use crate::files::write_error;
 use crate::io::Io;
@@ -11,41 +11,49 @@ use interregnum_reports::format_count;
 use interregnum_reports::fuzz::CampaignResults;
 
 impl CampaignPlan<'_> {
-    /// Returns the state from which the campaign continues, or `None` for a new campaign, and the schedule of either. Prints
-    /// which of the two it is.
+    /// Returns the state and the retries from which the campaign continues, or `None` for a new campaign, and the schedule of
+    /// either. Prints which of the two it is.
     pub(super) fn load_journal(
         &mut self,
         io: &mut Io,
-    ) -> Result<(Option<CampaignResults>, Schedule), String> {
+    ) -> Result<(Option<(CampaignResults, Retries)>, Schedule), String> {
         let args = self.args;
-        let JournalContent { state: mut stored, damage } =
+        let JournalContent { state: stored, damage } =
             journal::read(&args.out).map_err(|error| write_error(&args.out, &error))?;
-        if let Some((state, _)) = &stored {
-            self.correct_guessed_part(state, io);
-        }
-        let continued = stored.take_if(|(state, schedule)| self.continues(state, schedule));
         let mut next =
             "a new campaign starts; earlier findings are kept and tried first".to_owned();
-        if let Some((state, _)) = &continued {
-            self.first_seed = state.first;
+        let mut start = (None, Schedule::default());
+        if let Some((state, schedule)) = stored {
+            self.correct_guessed_part(&state, io);
             let runs = format_count(state.runs, "run");
-            next = format!("the campaign continues from its last intact line, after {runs}");
-            self.note(&format!("resuming the campaign in this folder, which has made {runs}"), io);
-        } else if let Some((state, schedule)) = &stored
-            && state.runs > 0
-        {
-            self.note(&self.describe_replacement(state, schedule), io);
+            match self.retries_to_continue(&state, &schedule) {
+                Ok(retries) => {
+                    self.first_seed = state.first;
+                    next =
+                        format!("the campaign continues from its last intact line, after {runs}");
+                    self.note(
+                        &format!("resuming the campaign in this folder, which has made {runs}"),
+                        io,
+                    );
+                    start = (Some((state, retries)), schedule);
+                }
+                Err(reason) => {
+                    if state.runs > 0 {
+                        let out = args.out.display();
+                        self.note(&format!(
+                            "{out}: starting a new campaign instead of the one with {runs}, whose findings are tried first; {reason}"
+                        ), io);
+                    }
+                    start.1 = schedule_after(&state, schedule);
+                }
+            }
         }
         if let Some(damage) = damage {
             let journal = args.out.join(JOURNAL_FILE);
             let journal = journal.display();
             io.print_note_line(&format!("{journal}: the journal is damaged: {damage}; {next}"));
         }
-        Ok(match (continued, stored) {
-            (Some((state, schedule)), _) => (Some(state), schedule),
-            (None, Some((state, schedule))) => (None, schedule_after(&state, schedule)),
-            (None, None) => (None, Schedule::default()),
-        })
+        Ok(start)
     }
 
     /// Lets a repeated task of a Slurm array keep the shard that its folder has. That shard may be from an earlier
@@ -64,44 +72,40 @@ impl CampaignPlan<'_> {
         }
     }
 
-    /// Returns true if this command continues the stored campaign.
-    fn continues(&self, stored: &CampaignResults, schedule: &Schedule) -> bool {
-        let keeps_seed = self.args.seed == Some(CampaignSeed::Auto) && stored.interrupted;
-        let first_seed = if keeps_seed { stored.first } else { self.first_seed };
-        self.args.resume
-            && stored.campaign == self.identity(first_seed)
-            && stored.shards == [self.shard]
-            && schedule.build == build_stamp()
-            && schedule.root_hash == self.root_hash
-            && schedule.set_aside == self.ids.set_aside
-    }
-
-    /// Says why a new campaign replaces the stored one.
-    fn describe_replacement(&self, stored: &CampaignResults, schedule: &Schedule) -> String {
+    /// Fails with the reason if this command must replace the stored campaign by a new one.
+    fn retries_to_continue(
+        &self,
+        stored: &CampaignResults,
+        schedule: &Schedule,
+    ) -> Result<Retries, String> {
+        let is_auto = self.args.seed == Some(CampaignSeed::Auto);
         let reason = if !self.args.resume {
             "to continue a campaign, use --resume"
-        } else if self.args.seed == Some(CampaignSeed::Auto) && !stored.interrupted {
+        } else if is_auto && !stored.interrupted {
             "that one is complete"
+        } else if schedule.is_of_report(stored) {
+            "that one is a merged report"
+        } else if stored.name != self.args.campaign {
+            "that one has another name"
         } else if stored.of != self.program.version {
             "that one has another version"
-        } else if schedule.build != build_stamp() {
-            "the command was built or installed again"
-        } else if schedule.root_hash != self.root_hash {
-            "a folder of the programs has changed"
         } else if stored.campaign != self.identity(stored.first) {
             "that one has other scenarios"
         } else if schedule.set_aside != self.ids.set_aside {
             "that one sets other findings aside"
         } else if stored.shards != [self.shard] {
             "that one has another --shard"
-        } else {
+        } else if !is_auto && stored.first != self.first_seed {
             "that one has other seeds"
+        } else if let Some(code) = &schedule.code {
+            return match code.describe_change(&self.present_code(), &self.real_out) {
+                Some(change) => Err(change),
+                None => Retries::of_journal(self, stored),
+            };
+        } else {
+            "that one has not recorded its code"
         };
-        let out = self.args.out.display();
-        let runs = format_count(stored.runs, "run");
-        format!(
-            "{out}: starting a new campaign instead of the one with {runs}, whose findings are tried first; {reason}"
-        )
+        Err(reason.to_owned())
     }
 
     pub(super) fn note(&self, line: &str, io: &mut Io) {

@@ -5,7 +5,7 @@ use super::journal::{EarlierCatch, Schedule};
 use super::status::{CampaignStatus, TimeLimit};
 use interregnum_sim::campaign::SimulatorFailure;
 use interregnum_sim::campaign::proof::CaughtBug;
-use interregnum_sim::internal::{SelfTest, SelfTestResult};
+use interregnum_sim::campaign::proof::self_test::{SelfTest, SelfTestResult};
 use interregnum_sim::registry::AnySystem;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -17,12 +17,13 @@ const WHOLE_SHARE: u64 = 2;
 
 /// Searches for a planted bug of one system. Returns `None` after an interrupt, or at the end of the campaign's time.
 pub(super) fn run_self_test(
-    (plan, status): (&CampaignPlan<'_>, &CampaignStatus),
+    plan: &CampaignPlan<'_>,
+    status: &CampaignStatus,
     schedule: &Schedule,
     system: &dyn AnySystem,
 ) -> Result<Option<SelfTestResult>, SimulatorFailure> {
     let CampaignPlan { args, first_seed, shard, .. } = *plan;
-    let scenarios = &plan.scenarios[..plan.given_count];
+    let scenarios = &plan.scenarios;
     let systems = BTreeSet::from_iter(scenarios.iter().map(|loaded| &loaded.scenario.system));
     let own_count = scenarios.iter().filter(|loaded| loaded.scenario.system == system.id()).count();
     let started = Instant::now();
@@ -51,7 +52,6 @@ pub(super) fn run_self_test(
 
 /// Returns the catch with the number that its scenario has in this campaign, if the campaign has that scenario.
 fn renumbered(plan: &CampaignPlan<'_>, earlier: &EarlierCatch) -> Option<CaughtBug> {
-    let given = &plan.paths[..plan.given_count];
-    let scenario = given.iter().position(|path| path.display().to_string() == earlier.path)?;
+    let scenario = plan.paths.iter().position(|path| path.display().to_string() == earlier.path)?;
     Some(CaughtBug { scenario, ..earlier.caught.clone() })
 }

@@ -4,39 +4,41 @@
 //! twice. So the journal has the whole state after a run, and a new finding is stored before the journal counts the run
 //! that showed it. Runs after the last journal entry are made again, with the same results, and find the same files.
 //!
-//! Slow work on a finding (to record the events of its run, and to shrink its scenario) comes after it is stored. Each
+//! Slow work on a finding (to record the events of its run, and to reduce its scenario) comes after it is stored. Each
 //! step is skipped if an earlier command has completed it.
 
-use super::CampaignPlan;
-use super::findings::{self, FINDINGS_FOLDER, RETRY_SEEDS};
-use super::further_findings::FurtherFindings;
+use super::findings::{self, RETRY_SEEDS, SMALLEST_FILE};
+use super::further_findings::{FurtherFindings, MAX_LISTED};
 use super::journal::{Entry, Journal, Schedule};
+use super::retries::Retries;
 use super::self_test::run_self_test;
-use super::source::Source;
-use super::status::CampaignStatus;
+use super::source::{Source, store_scenario};
+use super::status::{CampaignStatus, TimeLimit};
+use super::{CampaignPlan, Progress};
 use crate::io::Io;
 use crate::signals::is_interrupted;
-use interregnum_reports::fuzz::{CampaignResults, FindingFile, FurtherFinding, Smallest};
-use interregnum_reports::internal::RETRY_FILE;
-use interregnum_reports::{KeptRun, RunRecord, terminal};
+use interregnum_reports::fuzz::{
+    CampaignResults, FindingFile, FurtherFinding, MAX_FINDINGS, Smallest,
+};
+use interregnum_reports::{KeptRun, RunRecord, format_count, terminal};
 use interregnum_sim::campaign::fuzz::{FuzzCampaign, JudgedRun, PlannedRun, ScenarioProgress};
+use interregnum_sim::campaign::proof::self_test::SelfTestResult;
 use interregnum_sim::campaign::{Campaign, RepeatedRuns, Seeds, SimulatorFailure};
 use interregnum_sim::check::Finding;
-use interregnum_sim::internal::SelfTestResult;
-use interregnum_sim::internal::is_on_measure;
-use interregnum_sim::outcome::verdict::{Judgement, Verdict, judge};
+use interregnum_sim::measure::limits::is_on_measure;
+use interregnum_sim::outcome::verdict::{Doubt, Judgement, Verdict, judge};
 use interregnum_sim::outcome::{Observed, Outcome};
 use interregnum_sim::run::monitor::Monitor as _;
 use interregnum_sim::scenario::Scenario;
-use interregnum_sim::scenario::internal::{Bound, Limit};
+use interregnum_sim::scenario::{Bound, Limit};
 use std::ops::ControlFlow;
 use std::time::{Instant, SystemTime};
 
 /// The share of the campaign's time that writing the journal may take: one part in this many.
 const JOURNAL_TIME_SHARE: u32 = 30;
 
-/// The number of runs of a finding that are shrunk. The smallest result is kept.
-const MAX_SHRUNK_RUNS: usize = 3;
+/// The number of runs of a finding that are reduced. The smallest result is kept.
+const MAX_REDUCED_RUNS: usize = 3;
 
 /// A running campaign.
 pub(super) struct CampaignSession<'s> {
@@ -44,8 +46,9 @@ pub(super) struct CampaignSession<'s> {
     /// The progress and the results so far, as the journal stores them.
     state: CampaignResults,
     schedule: Schedule,
+    retries: Retries,
     journal: Journal,
-    /// The findings beyond the limit of findings that have a folder of their own.
+    /// The findings beyond the limit of findings that have a page.
     further_findings: FurtherFindings,
     /// The earliest time of the next regular entry. On a slow disk, entries are further apart, so that most of the time
     /// is left for runs.
@@ -55,17 +58,18 @@ pub(super) struct CampaignSession<'s> {
 }
 
 impl<'s> CampaignSession<'s> {
-    /// Continues from `state` and `schedule`.
+    /// Continues from this progress.
     pub(super) fn begin(
         plan: &'s CampaignPlan<'s>,
-        (state, schedule): (CampaignResults, Schedule),
+        Progress { state, schedule, retries }: Progress,
         io: &'s mut Io,
     ) -> Result<Self, String> {
         let journal =
             Journal::create(&plan.args.out, &Entry { state: &state, schedule: &schedule })?;
         let further_findings = FurtherFindings::open(&plan.args.out, state.campaign)?;
-        let status = CampaignStatus::begin(io, &state, plan.args, plan.given_count);
+        let status = CampaignStatus::begin(io, &state, plan.args, plan.scenarios.len());
         Ok(Self {
+            retries,
             plan,
             state,
             schedule,
@@ -88,7 +92,7 @@ impl<'s> CampaignSession<'s> {
     }
 
     /// Runs all remaining steps. The planted bugs come first, because they show whether this campaign can find a bug at
-    /// all. The last step shrinks findings that only one or two runs have shown, because until then further runs may
+    /// all. The last step reduces findings that only one or two runs have shown, because until then further runs may
     /// give a smaller scenario.
     fn try_all_steps(&mut self) -> Result<(), String> {
         self.try_planted_bugs()?;
@@ -100,13 +104,16 @@ impl<'s> CampaignSession<'s> {
             let is_open =
                 |it: &mut _| has_time && !matches!(it, Smallest::Scenario { gave_up: false, .. });
             if self.state.findings[index].smallest.take_if(is_open).is_some() {
-                self.shrink_finding(index)?;
+                self.reduce_finding(index)?;
             }
         }
-        self.retry_known_findings()?;
+        self.retry_known_findings(self.status.time_limit())?;
         let is_complete = self.run_seeds()?;
+        // The self-test may have stored a finding, or a killed command one that the journal lacks.
+        self.retries.add_stored(self.plan, &mut self.state, &mut self.schedule)?;
+        self.retry_known_findings(TimeLimit { end: None })?;
         for index in 0..self.state.findings.len() {
-            self.shrink_finding(index)?;
+            self.reduce_finding(index)?;
         }
         self.state.interrupted = !is_complete || is_interrupted();
         self.write_journal()
@@ -117,6 +124,9 @@ impl<'s> CampaignSession<'s> {
         let start = Instant::now();
         self.state.seconds = self.status.seconds();
         self.schedule.ran_at = Some(SystemTime::now());
+        if let (Some(code), Some(paths)) = (&mut self.schedule.code, &self.plan.args.used_paths) {
+            code.add_used_files(paths, &self.plan.real_out);
+        }
         self.further_findings.save(&mut self.state)?;
         self.journal.add_line(&Entry { state: &self.state, schedule: &self.schedule })?;
         self.journal_due_at = Instant::now() + start.elapsed() * JOURNAL_TIME_SHARE;
@@ -125,21 +135,19 @@ impl<'s> CampaignSession<'s> {
 
     /// Plants bugs of each system into its scenarios, and checks that the campaign can find one.
     fn try_planted_bugs(&mut self) -> Result<(), String> {
-        let CampaignPlan { program, given_count, .. } = self.plan;
-        let scenarios = &self.plan.scenarios[..*given_count];
+        let CampaignPlan { program, scenarios, .. } = self.plan;
         let is_in_campaign = |id: &str| scenarios.iter().any(|loaded| loaded.scenario.system == id);
         for system in program.registry.iter().filter(|system| is_in_campaign(system.id())) {
             if self.state.proofs.iter().any(|proof| proof.system == system.id()) {
                 continue;
             }
-            match run_self_test((self.plan, &self.status), &self.schedule, system) {
+            match run_self_test(self.plan, &self.status, &self.schedule, system) {
                 Ok(None) => {}
                 Ok(Some(SelfTestResult { proof, true_failure })) => {
                     if let Some((scenario, failure)) = true_failure {
                         let path = findings::store_true_failure(self.plan, scenario, &failure)?;
                         let note = format!(
-                            "the self-test has met a failure that needs no planted bug; {} shows it, and the next campaign \
-                             retries it",
+                            "the self-test has met a failure that needs no planted bug; {} shows it",
                             path.display()
                         );
                         self.status.line.suspend(|| self.io.print_note_line(&note));
@@ -160,15 +168,15 @@ impl<'s> CampaignSession<'s> {
     /// Tries the findings of earlier campaigns again, each with the seed that showed it and a few seeds after that. If
     /// all of them pass, the report marks the finding as fixed. After an interrupt, this continues with the first
     /// seed that the journal does not count.
-    fn retry_known_findings(&mut self) -> Result<(), String> {
+    fn retry_known_findings(&mut self, limit: TimeLimit) -> Result<(), String> {
         let plan = self.plan;
-        for (number, loaded) in plan.scenarios.iter().enumerate().skip(plan.given_count) {
-            let runs_made = self.state.scenarios[number].runs;
-            let first = loaded.scenario.seed.map_or(0, |seed| seed.0).wrapping_add(runs_made);
-            let seeds = Seeds { first, count: RETRY_SEEDS.saturating_sub(runs_made) };
+        for (number, retry) in (plan.scenarios.len()..).zip(self.retries.0.clone()) {
+            let loaded = &retry.loaded;
+            let summary = &self.state.scenarios[number];
+            let first = summary.seeds.first.wrapping_add(summary.runs);
+            let seeds = Seeds { first, count: RETRY_SEEDS.saturating_sub(summary.runs) };
             let verify = RepeatedRuns::Failed;
             let campaign = Campaign { prepared: &*loaded.prepared, seeds, verify };
-            let limit = self.status.time_limit();
             let mut result = Ok(());
             let mut next_seed = first;
             let end = campaign.run(&plan.pool, &limit, |outcome| {
@@ -194,13 +202,12 @@ impl<'s> CampaignSession<'s> {
     /// Runs the scenarios with new seeds until the budget is spent. Returns false if fewer runs were made than
     /// `--seeds` asks for.
     fn run_seeds(&mut self) -> Result<bool, String> {
-        let CampaignPlan { args, given_count, first_seed, shard, pool, .. } = self.plan;
-        let scenarios = &self.plan.scenarios[..*given_count];
+        let CampaignPlan { args, scenarios, first_seed, shard, pool, .. } = self.plan;
         let seeds = args.seeds.map_or(u64::MAX, |seeds| seeds.count);
         let fuzz = FuzzCampaign { scenarios, first: *first_seed, seeds, shard: *shard };
         let limit = self.status.time_limit();
         loop {
-            let progress: Vec<_> = self.state.scenarios[..*given_count]
+            let progress: Vec<_> = self.state.scenarios[..scenarios.len()]
                 .iter()
                 .map(|sums| ScenarioProgress::new(sums.runs, sums.inconclusive, sums.events))
                 .collect();
@@ -243,8 +250,7 @@ impl<'s> CampaignSession<'s> {
 
     /// Records an internal error of the simulator, with the command line that repeats the run.
     fn add_internal_error(&mut self, scenario: usize, failure: &SimulatorFailure) {
-        let path = &self.plan.paths[scenario];
-        let loaded = &self.plan.scenarios[scenario];
+        let (path, loaded) = self.retries.scenario(self.plan, scenario);
         let replay = self.plan.program.replay_command(path, loaded, failure.seed, None);
         let path = self.io.stderr_style().printable(&path.display().to_string());
         self.state.error =
@@ -256,7 +262,7 @@ impl<'s> CampaignSession<'s> {
         if run.judgement.verdict != Verdict::Failed {
             return run;
         }
-        let scenario = &self.plan.scenarios[run.turn.scenario].scenario;
+        let scenario = &self.retries.scenario(self.plan, run.turn.scenario).1.scenario;
         let ids = &self.plan.ids;
         let why_set_aside = |judgement: &Judgement| {
             ids.why_set_aside(&ids.signature(scenario, &run.outcome, judgement))
@@ -277,7 +283,8 @@ impl<'s> CampaignSession<'s> {
                 property.violated = 0;
             }
         }
-        run.judgement = Judgement { verdict: Verdict::Inconclusive, reasons: vec![reason] };
+        run.judgement = Judgement::of(Verdict::Inconclusive);
+        run.judgement.doubt(Doubt::ByChance, reason);
         run
     }
 
@@ -286,7 +293,7 @@ impl<'s> CampaignSession<'s> {
         let PlannedRun { scenario, verified, .. } = run.turn;
         let second = self.status.seconds();
         let system = &self.state.scenarios[scenario].case.system;
-        self.schedule.course.add_run((second, self.state.runs + 1), system, &run.outcome);
+        self.schedule.course.add_run(second, self.state.runs + 1, system, &run.outcome);
         let is_new_finding = if run.judgement.verdict == Verdict::Failed {
             self.record_failure(run)?
         } else {
@@ -306,12 +313,11 @@ impl<'s> CampaignSession<'s> {
     /// Counts a failed run. Returns true if it shows a new finding.
     ///
     /// Failures with the same signature are one finding: the first run creates its folder, and the next ones are only
-    /// counted. As soon as there are enough runs to choose the smallest scenario from, the finding is shrunk. If too
-    /// many findings have a folder, the failure only gets a line in the list of further findings.
+    /// counted. As soon as there are enough runs to choose the smallest scenario from, the finding is reduced. If too
+    /// many findings have a page, the failure gets only its scenario, and a line in the list of further findings.
     fn record_failure(&mut self, run: JudgedRun) -> Result<bool, String> {
         let JudgedRun { turn: PlannedRun { scenario, seed, verified }, outcome, judgement } = run;
-        let path = &self.plan.paths[scenario];
-        let loaded = &self.plan.scenarios[scenario];
+        let (path, loaded) = self.retries.scenario(self.plan, scenario);
         let fingerprint = Some(outcome.fingerprint);
         let replay = self.plan.program.replay_command(path, loaded, seed, fingerprint);
         let case = self.state.scenarios[scenario].case.clone();
@@ -319,44 +325,53 @@ impl<'s> CampaignSession<'s> {
             RunRecord { case: &case, outcome: &outcome, judgement: &judgement, replay: &replay };
         self.state.add_run(scenario, verified, &record);
         let signature = self.plan.ids.signature(&loaded.scenario, &outcome, &judgement);
-        let is_known = self.state.is_known(&signature.id());
-        let is_first_in_file = !self.state.scenarios[scenario].findings.contains(&signature.id());
+        let id = signature.id();
         let further_finding = FurtherFinding::new(&signature, &record);
+        let has_page = self.state.findings.iter().any(|finding| finding.signature == signature);
+        let is_new = if has_page {
+            // A limit belongs to its file, so the correction of one file must not close the finding of another.
+            !outcome.is_failed() && !self.has_source_shown(scenario, &id)
+        } else {
+            !self.further_findings.contains(&further_finding)
+        };
+        if is_new {
+            self.store_run(scenario, seed, &id)?;
+        }
         let Some(index) = self.state.add_failing_run(scenario, signature, &record) else {
-            return self.further_findings.add(&further_finding).map(|()| false);
+            self.further_findings.add(&further_finding)?;
+            if self.further_findings.is_full() {
+                let count = format_count((MAX_FINDINGS + MAX_LISTED) as u64, "finding");
+                return Err(format!("it has {count}, which is the limit"));
+            }
+            return Ok(false);
         };
         let finding = &mut self.state.findings[index];
-        if scenario < self.plan.given_count
-            && is_first_in_file
-            && let Some(source) = Source::of_run(self.plan, scenario, seed)
-        {
-            source.add_to_failing_files(
-                &self.plan.args.out.join(FINDINGS_FOLDER).join(&finding.id),
-            )?;
-        }
         if finding.runs > 1 {
-            if finding.seeds.len() == MAX_SHRUNK_RUNS {
-                self.shrink_finding(index)?;
+            if finding.seeds.len() == MAX_REDUCED_RUNS {
+                self.reduce_finding(index)?;
             }
             return Ok(false);
         }
-        finding.known = is_known;
+        finding.known = self.schedule.earlier_findings.contains(&id);
         self.schedule.course.findings.insert(finding.id.clone(), self.status.seconds());
-        if scenario >= self.plan.given_count && !path.ends_with(RETRY_FILE) {
-            // An earlier campaign has already shrunk this finding.
-            finding.smallest = findings::read_finding(&self.plan.args.out, &finding.id)
-                .and_then(|earlier| earlier.found.smallest);
+        let folder = findings::folder_of(&self.plan.args.out, &id);
+        if path.starts_with(&folder) {
+            // An earlier reduction is repeated only if its result no longer fails.
+            let earlier = findings::read_finding(&folder).and_then(|it| it.found.smallest);
+            let is_valid =
+                |it: &Smallest| matches!(it, Smallest::Nothing(_)) || path.ends_with(SMALLEST_FILE);
+            finding.smallest = earlier.filter(is_valid);
         }
         let finding = finding.clone();
         let run = KeptRun::new(outcome, judgement, replay);
         let finding_file = FindingFile { found: finding, case, run };
-        findings::store_finding(self.plan, loaded, &finding_file)?;
+        findings::write_finding(self.plan, &finding_file, None)?;
         let finding = &finding_file.found;
         self.status
             .line
             .suspend(|| self.io.print_failure(&finding.id, &finding.what, &finding.replay));
         let (run, explanation) =
-            findings::record_events((self.plan, &self.status), loaded, finding_file)?;
+            findings::record_events(self.plan, &self.status, loaded, finding_file)?;
         // The reduction of real programs comes after the campaign, and may take minutes.
         let system = self.plan.program.registry.find(&loaded.scenario.system);
         if system.is_some_and(|system| system.profile().saves_evidence)
@@ -368,29 +383,52 @@ impl<'s> CampaignSession<'s> {
         Ok(true)
     }
 
+    /// Returns true if the scenario with this number has shown a finding already, or a stored copy of its file has.
+    fn has_source_shown(&self, number: usize, id: &str) -> bool {
+        let has_shown = |number: usize| self.state.scenarios[number].findings.contains(id);
+        let (path, _) = self.retries.scenario(self.plan, number);
+        let mut retries = (self.plan.scenarios.len()..).zip(&self.retries.0);
+        has_shown(number)
+            || retries.any(|(number, retry)| {
+                has_shown(number) && retry.source.as_ref().is_some_and(|it| it.is_file(path))
+            })
+    }
+
+    /// Stores a scenario of the campaign with a seed in the folder of a finding, unless it comes from there.
+    fn store_run(&self, number: usize, seed: u64, id: &str) -> Result<(), String> {
+        let folder = findings::folder_of(&self.plan.args.out, id);
+        let (path, loaded) = self.retries.scenario(self.plan, number);
+        let source = match self.retries.at(self.plan, number) {
+            Some(_) if path.starts_with(&folder) => return Ok(()),
+            Some(retry) => retry.source.clone(),
+            None => Some(Source::new(path, loaded, seed)),
+        };
+        store_scenario(&folder, &loaded.scenario, seed, source).map(drop)
+    }
+
     /// Completes the folder of a finding after an interrupt. If its run had to be made again, the finding is also
-    /// shrunk again.
+    /// reduced again.
     fn complete_finding(&mut self, index: usize) -> Result<(), String> {
         let finding = &self.state.findings[index];
         let Some(scenario) = finding.seeds.first().map(|run| run.scenario) else { return Ok(()) };
-        let loaded = &self.plan.scenarios[scenario];
+        let (_, loaded) = self.retries.scenario(self.plan, scenario);
         let case = &self.state.scenarios[scenario].case;
-        if !findings::complete_finding((self.plan, &self.status), finding, (loaded, case))? {
+        if !findings::complete_finding(self.plan, &self.status, finding, loaded, case)? {
             self.state.findings[index].smallest = None;
         }
         Ok(())
     }
 
-    /// Shrinks the first runs that show a finding, and keeps the smallest scenario.
-    fn shrink_finding(&mut self, index: usize) -> Result<(), String> {
+    /// Reduces the first runs that show a finding, and keeps the smallest scenario.
+    fn reduce_finding(&mut self, index: usize) -> Result<(), String> {
         let finding = &self.state.findings[index];
         if finding.smallest.is_some() || is_interrupted() {
             return Ok(());
         }
-        let scenario = |number: usize| &self.plan.scenarios[number].scenario;
-        let first_runs = finding.seeds.iter().take(MAX_SHRUNK_RUNS);
+        let scenario = |number: usize| &self.retries.scenario(self.plan, number).1.scenario;
+        let first_runs = finding.seeds.iter().take(MAX_REDUCED_RUNS);
         let runs: Vec<_> = first_runs.map(|run| (scenario(run.scenario), run.seed)).collect();
-        let Some(smallest) = findings::shrink_finding((self.plan, &self.status), finding, &runs)?
+        let Some(smallest) = findings::reduce_finding(self.plan, &self.status, finding, &runs)?
         else {
             return Ok(());
         };
@@ -411,7 +449,7 @@ fn judge_retry(scenario: &Scenario, outcome: &Outcome) -> Judgement {
     let is_decided = outcome.observed == Observed::Held
         && outcome.properties.iter().all(|property| property.verdict != Finding::Unknown);
     if judgement.verdict == Verdict::Inconclusive && is_decided {
-        return Judgement { verdict: Verdict::Passed, reasons: Vec::new() };
+        return Judgement::of(Verdict::Passed);
     }
     judgement
 }

@@ -1,34 +1,30 @@
-//! The scenario file of the user in which a finding was found.
+//! The scenario files of the user in which a finding was found.
 //!
-//! A finding has its own copy of that scenario. If the mistake was in the file, such as a limit that is too tight, that copy
-//! would fail for ever. So a campaign retries the seed on the file once the file has changed.
-//!
-//! Several files can show the same finding. If the source has changed while another of them still fails, that one becomes the
-//! source.
+//! A finding is retried on its own copies of those scenarios, so an edit of the user's file cannot hide a bug. Only the limits
+//! follow that file, because a limit that was too tight would otherwise fail for ever.
 
 use super::CampaignPlan;
-use super::findings::{SCENARIO_FILE, SMALLEST_FILE, read_finding, scenario_file, write_files};
-use crate::input;
+use super::findings::{SCENARIO_FILE, read_finding, write_scenario};
+use crate::files::{persist, sync_folder, write_error, write_temporary_file};
 use interregnum_core::Fingerprint;
-use interregnum_reports::documents::ReportFile;
-use interregnum_reports::internal::RETRY_FILE;
-use interregnum_sim::campaign::run_checked;
-use interregnum_sim::outcome::verdict::{Verdict, judge};
 use interregnum_sim::outcome::{as_hex, as_text};
 use interregnum_sim::registry::LoadedScenario;
-use interregnum_sim::run::monitor::NoMonitor;
-use interregnum_sim::scenario::{Scenario, Seed};
+use interregnum_sim::scenario::{
+    Amount, Bound, Expectation, Limit, Scenario, Seed, to_formatted_json,
+};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::fs;
+use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
-/// It has JSON, but no extension, so that nothing takes it for a scenario.
+/// The source of `scenario.json`. It has JSON, but no extension, so that nothing takes it for a scenario.
 const SOURCE_FILE: &str = "source";
-/// A list with one run of each file that has shown the finding. It is the first such run of the latest campaign that had one.
-const FAILING_FILES: &str = "failing-files";
+/// The list with the sources of the further scenarios.
+const FURTHER_SOURCES: &str = "failing-files";
 
-/// The run of a user's file that last showed a finding.
-#[derive(Debug, Serialize, Deserialize)]
+/// The run of a user's file that has shown a finding.
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Source {
     /// The path of the file, as the user named it.
     scenario: String,
@@ -37,122 +33,146 @@ pub(super) struct Source {
     hash: Fingerprint,
     #[serde(with = "as_hex")]
     seed: u64,
+    /// The name of the further scenario in the finding's folder. Version 0.1.6 stored none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) copy: Option<String>,
 }
 
 impl Source {
-    /// Reads the source of the finding in this folder.
-    pub(super) fn read(plan: &CampaignPlan<'_>, folder: &Path) -> Option<Self> {
+    pub(super) fn new(path: &Path, loaded: &LoadedScenario, seed: u64) -> Self {
+        Self { scenario: path.display().to_string(), hash: content_hash(loaded), seed, copy: None }
+    }
+
+    /// Reads the source of a scenario in the folder of a finding.
+    pub(super) fn of_stored(path: &Path, loaded: &LoadedScenario) -> Option<Self> {
+        let folder = path.parent()?;
+        if !path.ends_with(SCENARIO_FILE) {
+            let mut sources = read_further_sources(folder).ok()?.into_iter();
+            return sources.find(|it| it.copy.as_ref().is_some_and(|copy| path.ends_with(copy)));
+        }
         if let Ok(text) = fs::read(folder.join(SOURCE_FILE)) {
             return serde_json::from_slice(&text).ok();
         }
-        // A finding of an earlier version names its source until its first retry.
-        let stored = read_finding(&plan.args.out, folder.file_name()?.to_str()?)?;
-        let copy = input::try_load_scenario(plan.program, &folder.join(SCENARIO_FILE)).ok()?;
-        Some(Self {
-            scenario: stored.case.path,
-            hash: content_hash(&copy),
-            seed: stored.found.seed,
-        })
+        // A finding of an earlier version names its source only until its first retry.
+        let stored = read_finding(folder)?;
+        let source = Self::new(Path::new(&stored.case.path), loaded, stored.found.seed);
+        write_json(folder, SOURCE_FILE, &source).ok()?;
+        Some(source)
     }
 
-    /// Returns the source of a run of the campaign's scenario with this number.
-    pub(super) fn of_run(plan: &CampaignPlan<'_>, number: usize, seed: u64) -> Option<Self> {
-        let path = &plan.paths[number];
-        if number < plan.given_count {
-            let scenario = path.display().to_string();
-            return Some(Self { scenario, hash: content_hash(&plan.scenarios[number]), seed });
+    pub(super) fn is_file(&self, path: &Path) -> bool {
+        // A built-in scenario has no file, so only its name can be compared.
+        let own = Path::new(&self.scenario);
+        match (own.canonicalize(), path.canonicalize()) {
+            (Ok(own), Ok(other)) => own == other,
+            _ => own == path,
         }
-        let earlier = Self::read(plan, path.parent()?)?;
-        match earlier.changed_file(plan) {
-            Some(changed) if path.ends_with(RETRY_FILE) => {
-                Some(Self { hash: content_hash(changed), seed, ..earlier })
-            }
-            _ => Some(earlier),
-        }
-    }
-
-    pub(super) fn write(&self, folder: &Path) -> Result<(), String> {
-        let text = serde_json::to_string(self).map_err(|error| error.to_string())? + "\n";
-        write_files(folder, &[ReportFile { path: SOURCE_FILE.to_owned(), text }])
-    }
-
-    /// Returns true if this is another file than that of `earlier`, or another state of it.
-    pub(super) fn differs_from(&self, earlier: &Self) -> bool {
-        self.hash != earlier.hash
-            || !is_same_file(Path::new(&self.scenario), Path::new(&earlier.scenario))
-    }
-
-    /// Adds this run to the failing files of the finding in a folder.
-    pub(super) fn add_to_failing_files(self, folder: &Path) -> Result<(), String> {
-        let mut runs = read_failing_files(folder);
-        runs.retain(|run| run.scenario != self.scenario);
-        runs.push(self);
-        let text = serde_json::to_string(&runs).map_err(|error| error.to_string())? + "\n";
-        write_files(folder, &[ReportFile { path: FAILING_FILES.to_owned(), text }])
     }
 
     /// Returns the present scenario of the file, if the campaign has it.
     fn present_file<'p>(&self, plan: &'p CampaignPlan<'_>) -> Option<&'p LoadedScenario> {
-        let given = &plan.paths[..plan.given_count];
-        let number = given.iter().position(|path| is_same_file(path, Path::new(&self.scenario)))?;
-        Some(&plan.scenarios[number])
+        Some(&plan.scenarios[plan.paths.iter().position(|path| self.is_file(path))?])
     }
 
-    /// Returns the present scenario of the file, if the campaign has it and it has changed.
-    fn changed_file<'p>(&self, plan: &'p CampaignPlan<'_>) -> Option<&'p LoadedScenario> {
-        self.present_file(plan).filter(|loaded| content_hash(loaded) != self.hash)
-    }
-
-    /// Writes a scenario with the seed of this run into the folder of a finding, and returns its path.
-    fn write_copy(
-        &self,
-        loaded: &LoadedScenario,
-        folder: &Path,
-        name: &str,
-    ) -> Result<PathBuf, String> {
-        let seed = Some(Seed(self.seed));
-        let scenario = Scenario { seed, schema: None, ..loaded.scenario.clone() };
-        write_files(folder, &[scenario_file(name, &scenario)])?;
-        Ok(folder.join(name))
+    /// Loosens or removes the limits of a stored scenario, as far as the user has done so in its source.
+    pub(super) fn correct_limits(&self, plan: &CampaignPlan<'_>, stored: &mut Expectation) {
+        let Some(present) = self.present_file(plan) else { return };
+        let present = &present.scenario.expect;
+        loosen(&mut stored.at_most, &present.at_most, Bound::AtMost);
+        loosen(&mut stored.at_least, &present.at_least, Bound::AtLeast);
+        stored.unserved = stored.unserved.zip(present.unserved).map(|(old, new)| old.max(new));
     }
 }
 
-fn read_failing_files(folder: &Path) -> Vec<Source> {
-    let text = fs::read(folder.join(FAILING_FILES)).unwrap_or_default();
-    serde_json::from_slice(&text).unwrap_or_default()
-}
-
-/// Takes a stored scenario of an earlier finding, and returns the file with which the campaign retries that finding.
-pub(super) fn file_to_retry(plan: &CampaignPlan<'_>, stored: PathBuf) -> Result<PathBuf, String> {
-    let Some(folder) = stored.parent() else { return Ok(stored) };
-    let Some(source) = Source::read(plan, folder) else { return Ok(stored) };
-    let Some(changed) = source.changed_file(plan) else { return Ok(stored) };
-    for other in read_failing_files(folder) {
-        if !is_same_file(Path::new(&other.scenario), Path::new(&source.scenario))
-            && let Some(loaded) = other.present_file(plan)
-            && let Ok(Some(outcome)) = run_checked(&*loaded.prepared, other.seed, false, &NoMonitor)
-            && judge(&loaded.scenario, &outcome).verdict == Verdict::Failed
-        {
-            let copy = other.write_copy(loaded, folder, SCENARIO_FILE)?;
-            // It belongs to the former source. A finding that was not reduced has no such file.
-            _ = fs::remove_file(folder.join(SMALLEST_FILE));
-            Source { hash: content_hash(loaded), ..other }.write(folder)?;
-            return Ok(copy);
+fn loosen(stored: &mut BTreeMap<String, Amount>, present: &BTreeMap<String, Amount>, bound: Bound) {
+    stored.retain(|name, _| present.contains_key(name));
+    for (name, amount) in stored {
+        if (Limit { bound, name, amount: *amount }).is_broken_by(present[name].number()) {
+            *amount = present[name];
         }
     }
-    source.write_copy(changed, folder, RETRY_FILE)
+}
+
+/// Adds a failing scenario with its seed to the folder of a finding, and returns its path. No stored scenario is replaced.
+pub(super) fn store_scenario(
+    folder: &Path,
+    scenario: &Scenario,
+    seed: u64,
+    source: Option<Source>,
+) -> Result<PathBuf, String> {
+    let scenario = Scenario { seed: Some(Seed(seed)), schema: None, ..scenario.clone() };
+    let text = to_formatted_json(&scenario);
+    let first = folder.join(SCENARIO_FILE);
+    // Two files with the same content get a copy each, because the user may correct the limits of only one.
+    let origin = source.as_ref().map_or("", |source| &source.scenario);
+    let is_first_again = fs::read(&first).is_ok_and(|stored| stored == text.as_bytes())
+        && (origin.is_empty()
+            || read_first_source(folder).is_none_or(|it| it.is_file(Path::new(origin))));
+    if !first.exists() || is_first_again {
+        write_scenario(folder, SCENARIO_FILE, &text)?;
+        if let Some(source) = source.filter(|_| !folder.join(SOURCE_FILE).exists()) {
+            write_json(folder, SOURCE_FILE, &Source { copy: None, ..source })?;
+        }
+        return Ok(first);
+    }
+    let hash = Fingerprint::of(format!("{origin}\n{text}").as_str());
+    let name = format!("scenario-{:.8}.json", hash.to_string());
+    write_scenario(folder, &name, &text)?;
+    // A damaged list stays as it is, and keeps the finding open.
+    if let (Some(source), Ok(mut sources)) = (source, read_further_sources(folder)) {
+        let is_replaced = |it: &Source| match &it.copy {
+            Some(copy) => *copy == name,
+            None => it.scenario == source.scenario,
+        };
+        sources.retain(|it| !is_replaced(it));
+        sources.push(Source { copy: Some(name.clone()), ..source });
+        write_json(folder, FURTHER_SOURCES, &sources)?;
+    }
+    Ok(folder.join(name))
+}
+
+fn read_first_source(folder: &Path) -> Option<Source> {
+    serde_json::from_slice(&fs::read(folder.join(SOURCE_FILE)).ok()?).ok()
+}
+
+pub(super) fn read_further_sources(folder: &Path) -> Result<Vec<Source>, String> {
+    match fs::read(folder.join(FURTHER_SOURCES)) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
+        text => serde_json::from_slice(&text.unwrap_or_default())
+            .map_err(|_| format!("its file {FURTHER_SOURCES} is damaged")),
+    }
+}
+
+/// Version 0.1.6 noted only the seed with which a further file had broken the same limit. This stores those files.
+pub(super) fn store_noted_files(plan: &CampaignPlan<'_>, folder: &Path) -> Result<(), String> {
+    let first = read_first_source(folder);
+    for source in read_further_sources(folder).unwrap_or_default() {
+        if source.copy.is_none()
+            && first.as_ref().is_some_and(|first| !first.is_file(Path::new(&source.scenario)))
+            && let Some(loaded) = source.present_file(plan)
+            && read_finding(folder).is_some_and(|it| !it.run.outcome.is_failed())
+        {
+            store_scenario(folder, &loaded.scenario, source.seed, Some(source.clone()))?;
+        }
+    }
+    Ok(())
+}
+
+fn write_json(folder: &Path, name: &str, value: &impl Serialize) -> Result<(), String> {
+    let path = folder.join(name);
+    let write = || {
+        let mut file = write_temporary_file(folder, &serde_json::to_string(value)?)?;
+        file.write_all(b"\n")?;
+        file.as_file().sync_all()?;
+        Ok(file)
+    };
+    persist(write().map_err(|error| write_error(&path, &error))?, &path)?;
+    sync_folder(folder);
+    Ok(())
 }
 
 /// Returns a hash of all that decides a verdict. The hash of a scenario leaves its expectation out, which has its limits.
 pub(super) fn content_hash(loaded: &LoadedScenario) -> Fingerprint {
     let expect = serde_json::to_string(&loaded.scenario.expect).unwrap_or_default();
     Fingerprint::of(format!("{} {expect}", loaded.hash).as_str())
-}
-
-/// A built-in scenario has no file, so only its name can be compared.
-fn is_same_file(one: &Path, other: &Path) -> bool {
-    match (one.canonicalize(), other.canonicalize()) {
-        (Ok(one), Ok(other)) => one == other,
-        _ => one == other,
-    }
 }

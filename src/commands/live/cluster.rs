@@ -11,6 +11,7 @@
 
 use crate::files::{path_error, plain_io_error, write_temporary_file};
 use interregnum_core::ProcessId;
+use interregnum_core::behaviour::Behaviour;
 use interregnum_core::encoded::{decode, encode};
 use interregnum_host::{ClusterSettings, DataFolder, Identity, Keys, random_number};
 use interregnum_sim::registry::live::{ClientCall, InjectedFault, LiveScenario};
@@ -32,21 +33,12 @@ const KEY_FILE: &str = "key";
 /// could take the port of a process that is down.
 const PORT_RANGE: std::ops::Range<u16> = 10_000..32_000;
 
-/// The revision of the protocols in new folders. It rises when the same inputs make a process send other messages, because older
-/// recordings then no longer fit. `regent export` writes this number, too.
-///
-/// Revision 1: the service of `leadership` keeps the changes for which its log has no room.
-/// Revision 2: it keeps only the latest wish of each client among them.
-/// Revision 3: `paxos` replaces a slow leader, and the timeouts of `recovery`, `paxos-lease` and `disk-paxos` adapt in other ways.
-/// Revision 4: `paxos` replaces a stuck leader, `paxos-lease` measures refusals, the nodes of `recovery` measure their health, and
-/// a leader of `election` stands aside after lapses.
-const PROTOCOL_REVISION: u32 = 4;
-
 /// The content of `cluster.json`.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct ClusterFile {
     version: u32,
+    /// The revision of the [`Behaviour`] that has made the recordings.
     #[serde(default)]
     protocol_revision: u32,
     /// The cluster's number in hexadecimal digits.
@@ -68,10 +60,8 @@ impl ClusterFile {
 pub(super) struct ClusterFolder {
     pub(super) number: u64,
     pub(super) seed: u64,
-    /// True if the processes that made the recordings may have behaved differently from those of this version.
-    pub(super) is_outdated: bool,
-    /// The value of the setting `timeouts` with which a log behaves like the recorded one, if that is not the default.
-    pub(super) former_timeouts: Option<&'static str>,
+    /// The revision of the [`Behaviour`] that has made the recordings.
+    pub(super) revision: u32,
     pub(super) settings: ClusterSettings,
 }
 
@@ -103,7 +93,7 @@ impl ClusterFolder {
         }
         let file = ClusterFile {
             version: 1,
-            protocol_revision: PROTOCOL_REVISION,
+            protocol_revision: Behaviour::PRESENT.revision,
             cluster: format!("{number:016x}"),
             processes: processes.iter().map(|process| process.id).zip(addresses).collect(),
             record: recording_limit,
@@ -115,8 +105,7 @@ impl ClusterFolder {
             fs::write(&path, bytes).map_err(|error| path_error(&path, &error))?;
         }
         let seed = file.seed.0;
-        let settings = file.settings(keys);
-        Ok(Self { number, seed, is_outdated: false, former_timeouts: None, settings })
+        Ok(Self { number, seed, revision: file.protocol_revision, settings: file.settings(keys) })
     }
 
     /// Reads the folder of a cluster.
@@ -134,15 +123,8 @@ impl ClusterFolder {
         let number = u64::from_str_radix(&file.cluster, 16)
             .map_err(|error| format!("{}: `cluster`: {error}", path.display()))?;
         let keys = Keys::read(&folder.join(KEY_FILE)).map_err(|error| error.to_string())?;
-        let is_outdated = file.protocol_revision < PROTOCOL_REVISION;
-        let former_timeouts = match file.protocol_revision {
-            ..3 => Some("keeps-slow-leader"),
-            3 => Some("keeps-stuck-leader"),
-            _ => None,
-        };
         let seed = file.seed.0;
-        let settings = file.settings(keys);
-        Ok(Self { number, seed, is_outdated, former_timeouts, settings })
+        Ok(Self { number, seed, revision: file.protocol_revision, settings: file.settings(keys) })
     }
 }
 

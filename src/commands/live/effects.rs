@@ -39,12 +39,11 @@ pub(super) fn effects_of(
     processes: impl Iterator<Item = ProcessId>,
     scenario: &Scenario,
 ) -> Result<Effects, String> {
-    let kind = fault.fault_kind().ok_or("expected a kind of fault")?;
+    let kind = &fault.kind;
     let refuse = |name| Err(format!("`{name}` is only simulated"));
     let hit = Hit { targets, processes: processes.collect(), nodes: scenario.cluster.nodes };
     let usual_delay = &scenario.network.delay;
     let effects = match kind {
-        _ if fault.named_kind().is_some() => return refuse(fault.field_in_file()),
         FaultKind::Pause(pause) if pause.clock_stops => return refuse("clock_stops"),
         FaultKind::SlowDisk(SlowDisk { from: Some(_), .. })
         | FaultKind::HungDisk(UnavailableDisks { from: Some(_), .. })
@@ -75,28 +74,18 @@ pub(super) fn effects_of(
         FaultKind::SlowDisk(slow) => hit.disks(vec![DiskFault::Slow(likely_delays(&slow.extra))]),
         FaultKind::HungDisk(_) => hit.disks(vec![DiskFault::Hung]),
         FaultKind::DiskError(errors) => hit.disks(disk_errors(errors)),
-        FaultKind::Clog(_)
-        | FaultKind::TornWrite(_)
-        | FaultKind::Rot(_)
-        | FaultKind::BadSector(_)
-        | FaultKind::FullDisk(_)
-        | FaultKind::DeadDisk(_)
-        | FaultKind::BlankDisk(_)
-        | FaultKind::LostWrite(_)
-        | FaultKind::MisdirectedWrite(_)
-        | FaultKind::StaleRead(_) => return refuse(fault.kind_name()),
+        _ => return refuse(fault.field()),
     };
     simulated_field(fault, kind).map_or(Ok(effects), refuse)
 }
 
 /// Returns a field that several kinds share and only the simulator supports, if the fault has one.
-fn simulated_field(fault: &Fault, kind: FaultKind<'_>) -> Option<&'static str> {
+fn simulated_field(fault: &Fault, kind: &FaultKind) -> Option<&'static str> {
     let only = kind.message_filter();
     let links = only.and_then(|only| only.links);
     let fields = [
         ("when", fault.when.is_some()),
-        ("reached_by", fault.reached_by.is_some()),
-        ("per_message", fault.per_message.is_some()),
+        ("per_message", matches!(kind, FaultKind::Slow(slow) if slow.per_message.is_some())),
         ("after_effects", kind.after_effects().is_some()),
         ("only.class", only.is_some_and(|only| only.class.is_some())),
         ("only.links", links.is_some_and(|links| links != LinkKind::Nodes)),

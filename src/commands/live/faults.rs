@@ -43,7 +43,7 @@ impl<'s> FaultSchedule<'s> {
         if !scenario.node_settings.is_empty() {
             return Err("`node_settings` are only simulated".to_owned());
         }
-        if !scenario.repetitions().is_empty() {
+        if scenario.faults.iter().any(|fault| fault.every.is_some()) {
             return Err("`every` is only simulated; list each fault in `faults`".to_owned());
         }
         let mut changes = BTreeSet::new();
@@ -152,6 +152,6 @@ fn needs_roles(fault: &Fault) -> bool {
         matches!(target, Target::Named(_) | Target::Any { .. } | Target::Asked(..))
     };
     // Some shapes of partitions depend on the leader.
-    let has_shape = fault.partition.as_ref().is_some_and(|partition| partition.shape.is_some());
+    let has_shape = fault.as_partition().is_some_and(|partition| partition.shape.is_some());
     has_shape || fault.targets().into_iter().any(is_role)
 }

@@ -7,61 +7,101 @@ use crate::exit::{CliResult, Exit};
 use crate::io::Io;
 use crate::output::result_output::ResultOutput;
 use crate::progress::RunProgress;
-use interregnum_core::Span;
+use interregnum_core::behaviour::Behaviour;
 use interregnum_host::read_recording;
-use interregnum_reports::failure::Investigation;
 use interregnum_reports::json::CommandResults;
 use interregnum_reports::{RunRecord, ScenarioSummary, shell_quoted, terminal};
 use interregnum_sim::campaign::Seeds;
-use interregnum_sim::check::PropertyKind;
+use interregnum_sim::campaign::investigation::Investigation;
 use interregnum_sim::check::common::REPEATABLE;
-use interregnum_sim::internal::is_on_measure;
-use interregnum_sim::outcome::verdict::{Verdict, judge as judge_outcome};
+use interregnum_sim::check::{Property, PropertyKind};
+use interregnum_sim::outcome::verdict::{Verdict, broken_limit, judge as judge_outcome};
 use interregnum_sim::outcome::{Caveat, Observed, Outcome};
 use interregnum_sim::registry::live::{RecordedCluster, RecordedRun};
-use interregnum_sim::registry::{AnySystem, PreparedScenario as _};
-use interregnum_sim::scenario::Scenario;
-use interregnum_sim::scenario::internal::Bound;
+use interregnum_sim::registry::{AnySystem, PreparedScenario};
+use interregnum_sim::scenario::{ChaosKind, Scenario, join_mistakes};
 use std::collections::BTreeSet;
 
-/// The count of lost messages. Real networks do not report them.
-const LOST_MESSAGES: &str = "dropped";
+/// Returns a caveat for each part of the scenario that real processes do not show.
+fn caveats(scenario: &Scenario) -> Vec<Caveat> {
+    let mut texts = vec!["liveness is not judged, because it depends on how busy the computer is"];
+    if !scenario.faults.is_empty() {
+        texts.push("the effect of each fault is not judged, because it is not recorded");
+    }
+    texts.push("`network`, `disks` and `clocks` do not apply; the computer has its own");
+    if scenario.faults.iter().any(|fault| fault.is(ChaosKind::Crash)) {
+        texts.push("a real `crash` can lose unsynced writes; to simulate that, use `power_loss`");
+    }
+    texts.into_iter().map(|what| Caveat::note(what.to_owned())).collect()
+}
 
-/// Returns the scenario without the parts that cannot be judged, and a caveat for each of them.
-fn without_unjudged_parts(system: &dyn AnySystem, scenario: &Scenario) -> (Scenario, Vec<Caveat>) {
-    let mut expect = scenario.expect.clone();
-    for property in system.properties() {
-        if property.kind == PropertyKind::Liveness {
-            expect.at_least.remove(property.id);
+/// Returns the reason if the run cannot show that the limits in `expect` are kept.
+///
+/// A busy computer can break any limit on time, so a broken limit does not prove a fault of the protocol.
+fn doubt_about_limits(
+    system: &dyn AnySystem,
+    scenario: &Scenario,
+    outcome: &Outcome,
+) -> Option<String> {
+    if let Some(reason) = broken_limit(scenario, outcome) {
+        return Some(format!("{reason}; a busy computer may be the cause"));
+    }
+    for limit in scenario.expect.limits() {
+        let is_limited = |property: &Property| {
+            property.id == limit.name && property.kind == PropertyKind::Liveness
+        };
+        if system.properties().iter().any(is_limited) {
+            return Some(format!(
+                "`{}` was not tested, because a live run does not judge liveness",
+                limit.path()
+            ));
         }
     }
-    let time = "depends on how busy the computer is";
-    let unseen = "is not recorded";
-    let counts_lost_messages = expect.at_least.remove(LOST_MESSAGES).is_some();
-    let minimum_count = expect.at_least.len();
-    expect.retain_limits(|limit| limit.bound == Bound::AtMost || !is_on_measure(limit));
-    let unjudged = [
-        ("liveness", time, true),
-        ("a measure in `expect.at_least`", time, expect.at_least.len() < minimum_count),
-        ("`expect.at_most`", time, !std::mem::take(&mut expect.at_most).is_empty()),
-        ("`expect.unserved`", time, expect.unserved.take().is_some()),
-        ("the number of lost messages", unseen, counts_lost_messages),
-        ("the effect of each fault", unseen, !scenario.faults.is_empty()),
-    ];
-    let unjudged = unjudged.into_iter().filter(|(.., is_present)| *is_present);
-    let unjudged = unjudged.map(|(part, why, _)| format!("{part} is not judged, because it {why}"));
-    let ignored = "`network`, `disks` and `clocks` do not apply; the computer has its own";
-    let mut texts: Vec<_> = unjudged.chain([ignored.to_owned()]).collect();
-    if scenario.faults.iter().any(|fault| fault.crash.is_some()) {
-        texts.push(
-            "a real `crash` can lose unsynced writes; to simulate that, use `power_loss`"
-                .to_owned(),
-        );
+    None
+}
+
+/// Returns the scenario with which the simulator executes recordings of this behaviour.
+fn scenario_for(system: &dyn AnySystem, written: &Scenario, behaviour: Behaviour) -> Scenario {
+    let mut scenario = Scenario { chaos: None, explore: None, choices: None, ..written.clone() };
+    let has_log = system.settings_schema().as_value()["properties"]["timeouts"].is_object();
+    if has_log && behaviour != Behaviour::PRESENT {
+        scenario.settings.entry("timeouts").or_insert(behaviour.adaptation.name().into());
     }
-    let to_caveat = |what| Caveat { at_ns: 0, what, ends_claims: false, kinds: Vec::new() };
-    let caveats = texts.into_iter().map(to_caveat).collect();
-    let judged = Scenario { chaos: None, explore: None, choices: None, expect, ..scenario.clone() };
-    (judged, caveats)
+    scenario
+}
+
+fn prepare(
+    system: &dyn AnySystem,
+    scenario: &Scenario,
+) -> Result<Box<dyn PreparedScenario>, String> {
+    system.prepare(scenario).map_err(|mistakes| join_mistakes(&mistakes))
+}
+
+/// Returns the behaviour that has made the recordings. If several releases name this revision, it is the newest one with which
+/// the processes repeat what they have sent.
+fn find_behaviour(
+    system: &dyn AnySystem,
+    written: &Scenario,
+    revision: u32,
+    recorded: RecordedCluster<'_>,
+) -> Result<Behaviour, String> {
+    let named: Vec<_> = Behaviour::ALL.into_iter().filter(|it| it.revision == revision).collect();
+    let Some((oldest, newer)) = named.split_last() else {
+        return Err(
+            "a later version has made these recordings; judge them with that version".to_owned()
+        );
+    };
+    for behaviour in newer {
+        let scenario = scenario_for(system, written, *behaviour);
+        let prepared = prepare(system, &scenario)?;
+        let live = prepared.live().ok_or_else(|| super::unsupported_message(&scenario))?;
+        let cluster = RecordedCluster { bugs: behaviour.bugs, ..recorded };
+        let outcome = RecordedRun { live, cluster }.run(recorded.seed);
+        if outcome.violation.is_none_or(|violation| violation.invariant != REPEATABLE.id) {
+            return Ok(*behaviour);
+        }
+    }
+    Ok(*oldest)
 }
 
 /// Executes the recordings of a cluster again, prints the results, and writes the report.
@@ -72,19 +112,7 @@ pub(crate) fn judge(program: &Program, args: &JudgeArgs, io: &mut Io) -> CliResu
     let loaded = super::load_scenario(program, &path, io).ok_or("nothing was judged")?;
     let system = program.registry.find(&loaded.scenario.system);
     let system = system.ok_or("the system is not known")?;
-    let (mut scenario, caveats) = without_unjudged_parts(system, &loaded.scenario);
     let cluster = ClusterFolder::read(&args.folder)?;
-    let schema = system.settings_schema();
-    let choices = schema.as_value()["properties"]["timeouts"]["enum"].as_array();
-    if let Some(timeouts) = cluster.former_timeouts
-        && choices.is_some_and(|all| all.contains(&timeouts.into()))
-    {
-        scenario.settings.entry("timeouts").or_insert(timeouts.into());
-    }
-    let prepared = system.prepare(&scenario).map_err(|mistakes| {
-        mistakes.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ")
-    })?;
-    let live = prepared.live().ok_or_else(|| super::unsupported_message(&scenario))?;
     let processes = cluster.settings.processes.keys();
     let recordings: Result<Vec<_>, _> =
         processes.map(|id| read_recording(&data_folder(&args.folder, *id), *id)).collect();
@@ -92,16 +120,19 @@ pub(crate) fn judge(program: &Program, args: &JudgeArgs, io: &mut Io) -> CliResu
     let faults = read_faults(&args.folder)?;
     let client_calls = read_calls(&args.folder)?;
     let calls = client_calls.as_ref().map_or(&[][..], |client_calls| &client_calls.calls);
-    let ClusterFolder { seed, is_outdated, .. } = cluster;
-    let cluster = RecordedCluster { processes: &recordings, faults: &faults, calls, seed };
+    let ClusterFolder { seed, revision, .. } = cluster;
+    let mut cluster =
+        RecordedCluster { processes: &recordings, faults: &faults, calls, seed, bugs: &[] };
+    let behaviour = find_behaviour(system, &loaded.scenario, revision, cluster)?;
+    cluster.bugs = behaviour.bugs;
+    let scenario = scenario_for(system, &loaded.scenario, behaviour);
+    let prepared = prepare(system, &scenario)?;
+    let live = prepared.live().ok_or_else(|| super::unsupported_message(&scenario))?;
     let recorded_run = RecordedRun { live, cluster };
     let progress = RunProgress::new(io, 1, args.output.quiet);
     let mut outcome = recorded_run.run_until(seed, &progress).map_err(|_| "interrupted")?;
-    outcome.caveats.extend(caveats);
+    outcome.caveats.extend(caveats(&scenario));
     forget_effects_of_faults(&mut outcome);
-    if is_outdated {
-        excuse_difference(&mut outcome);
-    }
     // Without clients of a workload, a call that waits is no outage: a standby may wait for its turn for ever.
     if client_calls.as_ref().is_some_and(|calls| calls.is_complete && calls.calls.is_empty()) {
         outcome.latency = Default::default();
@@ -110,6 +141,11 @@ pub(crate) fn judge(program: &Program, args: &JudgeArgs, io: &mut Io) -> CliResu
         && client_calls.as_ref().is_none_or(|calls| !calls.is_complete)
     {
         outcome.observed = Observed::Inconclusive("the run was interrupted".to_owned());
+    }
+    if outcome.observed == Observed::Held
+        && let Some(reason) = doubt_about_limits(system, &scenario, &outcome)
+    {
+        outcome.observed = Observed::Inconclusive(reason);
     }
     let case = program.scenario_info(&args.folder, &loaded);
     let judgement = judge_outcome(&scenario, &outcome);
@@ -122,7 +158,7 @@ pub(crate) fn judge(program: &Program, args: &JudgeArgs, io: &mut Io) -> CliResu
     let mut investigation = Investigation::new(system, &scenario, &progress);
     investigation.real_run = Some(&recorded_run);
     investigation.records = true;
-    summary.investigate(&investigation);
+    summary.explain_runs(|run| investigation.investigate(&run.to_investigate(system)));
     progress.line.clear();
     let verdict = summary.verdict();
     write_report(program, args, &record, summary, io)?;
@@ -138,19 +174,6 @@ fn forget_effects_of_faults(outcome: &mut Outcome) {
         .caveats
         .retain(|caveat| caveat.idle_fault().is_none_or(|(fault, _)| !hit.contains(&fault)));
     outcome.faults.clear();
-}
-
-/// Makes the run inconclusive if a process has behaved differently than in the recording of an earlier version.
-fn excuse_difference(outcome: &mut Outcome) {
-    let Some(difference) = outcome.violation.take_if(|it| it.invariant == REPEATABLE.id) else {
-        return;
-    };
-    outcome.properties.retain(|property| property.id != REPEATABLE.id);
-    outcome.observed = Observed::Inconclusive(format!(
-        "an earlier version made this recording, and after {} the processes of this version behave differently; \
-         no property is violated until then; to judge the rest, use the version that made it",
-        Span::nanos(difference.at_ns)
-    ));
 }
 
 /// Prints the results, and writes the report if `--out` is given.
@@ -171,7 +194,7 @@ fn write_report(
     let summaries = [summary];
     let results =
         CommandResults { summaries: &summaries, interrupted: false, error: None, doubts: &[] };
-    let page = output.end(&results, &[]);
+    let page = output.end(&results);
     if let Some(error) = output.output_error.take() {
         return Err(error);
     }

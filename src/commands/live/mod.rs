@@ -29,7 +29,7 @@ use interregnum_reports::shell_quoted;
 use interregnum_sim::registry::LoadedScenario;
 use interregnum_sim::registry::live::LiveScenario;
 use interregnum_sim::run::time_until_calm;
-use interregnum_sim::scenario::{Members, Scenario};
+use interregnum_sim::scenario::{Members, Rate, Scenario};
 use processes::Processes;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -90,6 +90,11 @@ fn run_cluster(
 ) -> Result<BTreeSet<ProcessId>, String> {
     let loaded = load_scenario(program, &args.path, io).ok_or("nothing was run")?;
     let live = live_system(&loaded)?;
+    if loaded.scenario.has_capacity() || loaded.scenario.workload.contains_key(Rate::FIELD) {
+        return Err(
+            "`workload.rate`, `cluster.per_message` and a bandwidth are only simulated".into()
+        );
+    }
     let seed = args.seed.or(loaded.scenario.seed.map(|seed| seed.0)).unwrap_or(1);
     let faults = FaultSchedule::plan(&loaded.scenario)?;
     let text = input::scenario_bytes(program, &args.path)

@@ -8,9 +8,9 @@ use crate::io::Io;
 use crate::output::node_folders::{replaceable, seal};
 use interregnum_core::{NodeId, Span};
 use interregnum_reports::shell_quoted;
-use interregnum_sim::campaign::recording::{CORES_FOLDER, save_evidence_with_cores};
+use interregnum_sim::campaign::recording::program_evidence::EvidenceRequest;
+use interregnum_sim::campaign::recording::{CORES_FOLDER, save_program_evidence};
 use interregnum_sim::check::common::PROCESS_CRASHES;
-use interregnum_sim::internal::EvidenceRequest;
 use interregnum_sim::outcome::Outcome;
 use interregnum_sim::registry::{AnySystem, LoadedScenario};
 use interregnum_sim::scenario::Duration;
@@ -75,7 +75,7 @@ pub(super) fn save(
 ) -> Result<(), CliError> {
     let EvidenceRequest { folder, cores, .. } = request;
     if !request.is_saved() {
-        let saved = save_evidence_with_cores(&*loaded.prepared, seed, folder, *cores);
+        let saved = save_program_evidence(&*loaded.prepared, seed, folder, *cores);
         saved.map_err(|error| write_error(folder, &error))?;
     }
     seal(folder)?;

@@ -102,7 +102,7 @@ fn time_of(path: &Path) -> Option<SystemTime> {
 
 fn present_inputs(loaded: &LoadedScenario, seed: u64) -> Option<RunInputs> {
     let folder = tempfile::tempdir().ok()?;
-    save_program_evidence(&*loaded.prepared, seed, folder.path()).ok()?;
+    save_program_evidence(&*loaded.prepared, seed, folder.path(), None).ok()?;
     RunInputs::read(&folder.path().join(RunInputs::FILE))
 }
 

@@ -13,21 +13,25 @@ use crate::program::{Program, SOUND_OPTION};
 use crate::progress::RunProgress;
 use crate::version::Version;
 use interregnum_core::Fingerprint;
-use interregnum_reports::failure::Investigation;
-use interregnum_reports::internal::{detailed_explanation, hint_at_details, whole_story};
+use interregnum_reports::failure::InvestigatedFailure;
+use interregnum_reports::terminal::{detailed_explanation, hint_at_details, whole_story};
 use interregnum_reports::{
     KeptRun, RunRecord, ScenarioInfo, ScenarioSummary, format_number, format_time, terminal,
 };
 use interregnum_sim::campaign::audit::load_without_bug;
+use interregnum_sim::campaign::investigation::Investigation;
+use interregnum_sim::campaign::recording::program_evidence::EvidenceRequest;
 use interregnum_sim::campaign::{Seeds, run_checked};
 use interregnum_sim::check::common::REPEATABLE;
-use interregnum_sim::internal::{Chronicle, Chronicler, EvidenceRequest, PROGRAMS_SYSTEM};
 use interregnum_sim::outcome::Outcome;
 use interregnum_sim::outcome::verdict::judge;
+use interregnum_sim::record::chronicle::Chronicle;
 use interregnum_sim::registry::{AnySystem, LoadedScenario};
+use interregnum_sim::run::monitor::Chronicler;
 use interregnum_sim::run::monitor::{Cancelled, Monitor};
 use interregnum_sim::run::panics::describe_panic;
 use interregnum_sim::scenario::replay_hash;
+use interregnum_sim::system::profile::PROGRAMS_SYSTEM;
 use nodes::{Nodes, SelectedNodes};
 use serde::Serialize;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -68,7 +72,7 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> CliRe
         is_output_unusable: AtomicBool::new(false),
     };
     let chronicler = Chronicler::new(&monitor);
-    let result = trace_run(args, &loaded, seed, selected, (&monitor, &chronicler), io);
+    let result = trace_run(args, &loaded, seed, selected, &monitor, &chronicler, io);
     let chronicle = chronicler.into_chronicle();
     match result {
         Ok(Ok(mut outcome)) => {
@@ -82,11 +86,12 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> CliRe
             {
                 outcome = checked;
             }
-            let run = (&loaded, &outcome, chronicle.as_ref());
+            let run =
+                ReplayedRun { loaded: &loaded, outcome: &outcome, chronicle: chronicle.as_ref() };
             let is_other_run = other_version.is_some()
-                || report_changed_files(args, system, (&loaded, &outcome), io);
+                || report_changed_files(args, system, &loaded, &outcome, io);
             let request = cores::request(args, &outcome, wanted_cores)?;
-            let exit = print_result(program, args, run, (&monitor.progress, request.as_ref()), io);
+            let exit = print_result(program, args, run, &monitor.progress, request.as_ref(), io);
             if let Some(request) = request {
                 cores::save(&request, &loaded, outcome.seed, io)?;
             }
@@ -94,8 +99,8 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> CliRe
         }
         // Nothing was wrong with the run until then.
         Ok(Err(_)) if io.is_stdout_unusable() => Ok(Exit::Passed),
-        Ok(Err(Cancelled { at_ns, events })) => {
-            let at = format_time(at_ns);
+        Ok(Err(Cancelled { at, events })) => {
+            let at = format_time(at.0);
             let events = format_number(events);
             let message = format!(
                 "interrupted at {at} of virtual time, after {events} events; \
@@ -121,7 +126,8 @@ fn trace_run(
     loaded: &LoadedScenario,
     seed: u64,
     nodes: SelectedNodes,
-    (monitor, chronicler): (&ReplayMonitor, &Chronicler<'_>),
+    monitor: &ReplayMonitor,
+    chronicler: &Chronicler<'_>,
     io: &mut Io,
 ) -> TraceResult {
     if args.steps {
@@ -175,7 +181,8 @@ fn describe_other_version(program: &Program, run_version: &str) -> String {
 fn report_changed_files(
     args: &ReplayArgs,
     system: &dyn AnySystem,
-    (loaded, outcome): (&LoadedScenario, &Outcome),
+    loaded: &LoadedScenario,
+    outcome: &Outcome,
     io: &mut Io,
 ) -> bool {
     let Some(expected) = args.fingerprint.filter(|_| system.profile().reads_host_files) else {
@@ -244,12 +251,19 @@ fn reason_to_refuse(
     ])
 }
 
+struct ReplayedRun<'r> {
+    loaded: &'r LoadedScenario,
+    outcome: &'r Outcome,
+    chronicle: Option<&'r Chronicle>,
+}
+
 /// Prints the result, and checks that it is the same run.
 fn print_result(
     program: &Program,
     args: &ReplayArgs,
-    (loaded, outcome, chronicle): (&LoadedScenario, &Outcome, Option<&Chronicle>),
-    (progress, evidence): (&RunProgress, Option<&EvidenceRequest>),
+    ReplayedRun { loaded, outcome, chronicle }: ReplayedRun<'_>,
+    progress: &RunProgress,
+    evidence: Option<&EvidenceRequest>,
     io: &mut Io,
 ) -> Exit {
     let judgement = judge(&loaded.scenario, outcome);
@@ -287,7 +301,8 @@ fn print_result(
         let pool = rayon::ThreadPoolBuilder::new().build().ok();
         let mut investigation = investigation;
         investigation.pool = pool.as_ref();
-        let failure = investigation.investigate(&mut run);
+        let examination = investigation.investigate(&run.to_investigate(system));
+        let failure = InvestigatedFailure::new(examination, &mut run);
         if args.verbose {
             io.print(&detailed_explanation(style, failure.run, &failure.explanation));
         } else {
@@ -298,7 +313,7 @@ fn print_result(
             io.print_error("interrupted; steps may be missing");
         }
     } else if args.format == TraceFormat::Human {
-        summary.investigate(&investigation);
+        summary.explain_runs(|run| investigation.investigate(&run.to_investigate(system)));
         let print = if args.verbose { terminal::summary } else { terminal::brief_summary };
         let text = print(style, &summary);
         let fingerprint = outcome.fingerprint;

@@ -20,7 +20,7 @@ pub(super) struct SelectedNodes {
 
 impl Nodes {
     pub(super) fn of(system: &dyn AnySystem, scenario: &Scenario) -> Self {
-        Self { count: scenario.cluster.nodes, kinds: system.node_kinds() }
+        Self { count: scenario.cluster.nodes, kinds: system.description().node_kinds.to_vec() }
     }
 
     pub(super) fn select(&self, names: &[String]) -> Result<SelectedNodes, String> {

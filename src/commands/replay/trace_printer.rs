@@ -10,6 +10,7 @@ use interregnum_reports::export::shiviz::ShivizLog;
 use interregnum_reports::format_number;
 use interregnum_reports::terminal::{trace_header, trace_line};
 use interregnum_sim::check::Highlight;
+use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::outcome::{Outcome, TraceLine};
 use interregnum_sim::record::trace::Recorder;
 use std::collections::BTreeMap;
@@ -149,12 +150,12 @@ impl<'p> TracePrinter<'p> {
 }
 
 impl Recorder for TracePrinter<'_> {
-    fn wants(&mut self, _: u64, at_ns: u64, _: Fingerprint) -> bool {
+    fn wants(&mut self, _: u64, at: TrueTime, _: Fingerprint) -> bool {
         if self.io.is_stdout_unusable() {
             self.is_output_unusable.store(true, Ordering::Relaxed);
         }
-        let is_too_early = self.args.from.is_some_and(|from| at_ns < from.0.as_nanos());
-        let is_too_late = self.args.until.is_some_and(|until| at_ns > until.0.as_nanos());
+        let is_too_early = self.args.from.is_some_and(|from| at.0 < from.0.as_nanos());
+        let is_too_late = self.args.until.is_some_and(|until| at.0 > until.0.as_nanos());
         !(self.args.quiet || is_too_early || is_too_late || self.io.is_stdout_unusable())
     }
 

@@ -4,11 +4,12 @@ use super::RunSession;
 use crate::args::ResultFormat;
 use crate::exit::Exit;
 use crate::output::regression_store::store_evidence;
-use interregnum_reports::failure::Investigation;
+use interregnum_reports::failure::InvestigatedFailure;
 use interregnum_reports::failure::explanation::Explanation;
 use interregnum_reports::json::CommandResults;
 use interregnum_reports::{KeptRun, ScenarioSummary, terminal};
-use interregnum_sim::internal::EvidenceRequest;
+use interregnum_sim::campaign::investigation::Investigation;
+use interregnum_sim::campaign::recording::program_evidence::EvidenceRequest;
 use interregnum_sim::outcome::verdict::Verdict;
 use interregnum_sim::registry::AnySystem;
 use interregnum_sim::scenario::Scenario;
@@ -35,13 +36,14 @@ impl<'s> RunSession<'s> {
         let mut text = String::new();
         for run in summary.runs_to_record() {
             let seed = run.outcome.seed;
-            let request = self.evidence_request(path, (system, scenario), seed);
-            let investigation = self.investigation((system, scenario), run, request.as_ref());
+            let request = self.evidence_request(path, system, scenario, seed);
+            let investigation = self.investigation(system, scenario, run, request.as_ref());
             if !investigation.tells_servers() || self.originals.contains_key(&seed) {
                 continue;
             }
-            let explanation = investigation.explain_original(run).explanation;
-            if do_seeds_follow || investigation.will_reduce(run) {
+            let examination = investigation.examine_original(&run.to_investigate(system));
+            let explanation = InvestigatedFailure::new(examination, run).explanation;
+            if do_seeds_follow || investigation.will_reduce(&run.outcome) {
                 text += &terminal::explanation(self.output.io.stderr_style(), run, &explanation);
             }
             self.originals.insert(seed, Original { explanation, request });
@@ -66,22 +68,25 @@ impl<'s> RunSession<'s> {
         for run in summary.runs_to_record() {
             let (original, request) = match originals.remove(&run.outcome.seed) {
                 Some(Original { explanation, request }) => (Some(explanation), request),
-                None => (None, self.evidence_request(path, (system, scenario), run.outcome.seed)),
+                None => (None, self.evidence_request(path, system, scenario, run.outcome.seed)),
             };
-            let investigation = self.investigation((system, scenario), run, request.as_ref());
+            let investigation = self.investigation(system, scenario, run, request.as_ref());
+            let failed = run.to_investigate(system);
             let mut failure = match original {
-                Some(original) => investigation.reduce(run, original),
-                None => investigation.investigate(run),
+                Some(original) => InvestigatedFailure::revised(
+                    investigation.reduce_explained(&failed),
+                    run,
+                    original,
+                ),
+                None => InvestigatedFailure::new(investigation.investigate(&failed), run),
             };
             let io = &mut *self.output.io;
-            if let Some(regressions) = &mut self.regressions {
-                self.progress
-                    .line
-                    .suspend(|| regressions.store(&mut failure, (scenario, &name), io));
+            if let Some(regressions) = &self.regressions {
+                self.progress.line.suspend(|| regressions.store(&mut failure, scenario, &name, io));
             }
             if let Some(request) = &request {
                 let note = format!("{}: the logs and files of the nodes", request.folder.display());
-                match store_evidence(request, &failure, (system, scenario)) {
+                match store_evidence(request, &failure, system, scenario) {
                     Ok(()) => self.progress.line.suspend(|| io.print_note_line(&note)),
                     Err(error) => io.fail(Exit::Usage, &error),
                 }
@@ -92,22 +97,24 @@ impl<'s> RunSession<'s> {
     }
 
     fn evidence_request(
-        &mut self,
+        &self,
         path: &Path,
-        (system, scenario): (&dyn AnySystem, &Scenario),
+        system: &dyn AnySystem,
+        scenario: &Scenario,
         seed: u64,
     ) -> Option<EvidenceRequest> {
         if !system.profile().saves_evidence {
             return None;
         }
-        let store = self.regressions.as_mut()?;
+        let store = self.regressions.as_ref()?;
         let name = path.file_stem().unwrap_or_default().to_string_lossy();
-        Some(store.evidence_request(seed, (scenario, &name)))
+        Some(store.evidence_request(seed, scenario, &name))
     }
 
     fn investigation<'i>(
         &self,
-        (system, scenario): (&'i dyn AnySystem, &'i Scenario),
+        system: &'i dyn AnySystem,
+        scenario: &'i Scenario,
         run: &KeptRun,
         evidence: Option<&'i EvidenceRequest>,
     ) -> Investigation<'i>
@@ -132,8 +139,7 @@ impl<'s> RunSession<'s> {
         summaries.push(draft);
         let results =
             CommandResults { summaries: &summaries, interrupted: true, error: None, doubts: &[] };
-        let stored = self.regressions.as_ref().map_or(&[][..], |store| &store.stored_files);
-        let page = self.output.write_draft(&results, stored);
+        let page = self.output.write_draft(&results);
         if self.args.output.quiet || self.args.output.format != ResultFormat::Human {
             return;
         }

@@ -15,8 +15,8 @@ use crate::output::result_output::ResultOutput;
 use crate::progress::RunProgress;
 use crate::signals::is_interrupted;
 use failures::Original;
-use interregnum_reports::internal::{changes_since, summary_among_others};
 use interregnum_reports::json::CommandResults;
+use interregnum_reports::terminal::{changes_since, summary_among_others};
 use interregnum_reports::{
     KeptRun, RunRecord, ScenarioSummary, format_count, format_time, shell_quoted, terminal,
 };
@@ -24,12 +24,14 @@ use interregnum_sim::campaign::further_seeds::{find_expected_failure, needs_furt
 use interregnum_sim::campaign::{
     Campaign, CampaignEnd, RepeatedRuns, RunResult, Seeds, SimulatorFailure, run_once,
 };
-use interregnum_sim::internal::{Chronicle, Chronicler, PROGRAMS_SYSTEM};
 use interregnum_sim::outcome::verdict::{Judgement, Verdict, judge};
 use interregnum_sim::outcome::{Observed, Outcome};
+use interregnum_sim::record::chronicle::Chronicle;
 use interregnum_sim::registry::LoadedScenario;
+use interregnum_sim::run::monitor::Chronicler;
 use interregnum_sim::run::monitor::Monitor;
 use interregnum_sim::scenario::{ExpectedResult, Scenario};
+use interregnum_sim::system::profile::PROGRAMS_SYSTEM;
 use rayon::ThreadPool;
 use rayon::iter::{IndexedParallelIterator, IntoParallelRefIterator, ParallelIterator};
 use std::collections::{BTreeMap, VecDeque};
@@ -70,12 +72,7 @@ pub(crate) fn run(program: &Program, args: &RunArgs, io: &mut Io) -> CliResult {
         return Err(CliError::new(Exit::Nothing, message));
     }
     let pool = start_threads(args.jobs)?;
-    let mut regressions = args.out.as_deref().map(RegressionStore::open).transpose()?;
-    if let Some(regressions) = &mut regressions {
-        for (path, _) in &scenarios {
-            regressions.keep_existing(path);
-        }
-    }
+    let regressions = args.out.as_deref().map(RegressionStore::open).transpose()?;
     let total = runs_per_scenario.saturating_mul(scenarios.len() as u64);
     let progress = RunProgress::new(io, total, quiet);
     let mut session = RunSession {
@@ -184,9 +181,7 @@ impl RunSession<'_> {
         let error = internal_error.as_ref().map(|(message, _)| message.as_str());
         let results =
             CommandResults { summaries: &self.summaries, interrupted, error, doubts: &[] };
-        // The store holds the lock on the folder, so it must outlive the report.
-        let stored = self.regressions.as_ref().map_or(&[][..], |store| &store.stored_files);
-        let page = self.output.end(&results, stored);
+        let page = self.output.end(&results);
         self.print_end(scenarios, results.verdict(), page.as_deref());
         if let Some(write_error) = &self.output.output_error {
             self.output.io.fail(Exit::Usage, write_error);

@@ -5,7 +5,7 @@ use interregnum_reports::terminal::{TerminalStyle, table};
 use interregnum_sim::registry::{
     AnySystem, Registry, common_counter_names, scenario_schema, system_counter_names,
 };
-use interregnum_sim::scenario::Fault;
+use interregnum_sim::scenario::ChaosKind;
 use serde::Serialize;
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -91,7 +91,7 @@ impl FaultFields {
         let (described, _) = reader.resolve(&fault["properties"][kind]);
         let fields = reader.fields_of(described);
         let mut any = reader.fields_of(fault);
-        any.retain(|field| !Fault::KINDS.contains(&field.field.as_str()));
+        any.retain(|field| ChaosKind::of_field(&field.field).is_none());
         let used_types: Vec<_> =
             fields.iter().chain(&any).map(|field| field.value.clone()).collect();
         // Leaves out values that only other kinds of faults use.

@@ -1,7 +1,8 @@
 //! Says what each name in `expect.at_least` and `expect.at_most` means.
 
 use interregnum_reports::terminal::{TerminalStyle, table};
-use interregnum_sim::internal::{Definition, MEASURES, Topic, meaning_of_count};
+use interregnum_sim::measure::table::{Definition, MEASURES, Topic};
+use interregnum_sim::registry::counter_names::meaning_of_count;
 use interregnum_sim::registry::{AnySystem, common_counter_names, system_counter_names};
 use interregnum_sim::system::MeasureUnit;
 use serde::Serialize;
@@ -38,6 +39,7 @@ impl Meanings {
                 Topic::Clients => "clients",
                 Topic::Roles => "leaders",
                 Topic::Job => "a job",
+                Topic::Load => "load",
             };
             let Definition { name, title, unit, meaning: what, .. } = *measure;
             measures.push(Measure { name, title, unit, needs, what });

@@ -18,7 +18,7 @@ use interregnum_reports::shell_quoted;
 use interregnum_reports::terminal::TerminalStyle;
 use interregnum_reports::vocabulary::Vocabulary;
 use interregnum_sim::registry::{AnySystem, LoadedScenario, scenario_schema};
-use interregnum_sim::scenario::{Fault, LocatedMistake, nearest_name};
+use interregnum_sim::scenario::{ChaosKind, LocatedMistake, nearest_name};
 use serde::Serialize;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -122,8 +122,8 @@ fn describe_faults(
     };
     // Reports and chaos write kinds with dashes.
     let name = kind.replace('-', "_");
-    if !Fault::KINDS.contains(&name.as_str()) {
-        let hint = suggest_name(&name, Fault::KINDS);
+    if ChaosKind::of_field(&name).is_none() {
+        let hint = suggest_name(&name, &Vec::from_iter(ChaosKind::ALL.iter().map(|it| it.field())));
         return Err(format!("unknown kind of fault `{kind}`; {hint}"));
     }
     let fields = FaultFields::of(&program.registry, &name);
@@ -154,7 +154,7 @@ fn describe_fields(
 
 /// Returns the error for a name that `scenario fields` does not know.
 fn unknown_system_or_field(program: &Program, name: &str) -> String {
-    if Fault::KINDS.contains(&name.replace('-', "_").as_str()) {
+    if ChaosKind::of_field(&name.replace('-', "_")).is_some() {
         let command = &program.command;
         return format!(
             "`{name}` is a kind of fault; `{command} scenario faults {name}` shows its fields"
@@ -351,7 +351,7 @@ fn first_scenario_text(command: &str, system: &dyn AnySystem, schema: &str) -> S
         None => r#"{ "random": 1 }"#.to_owned(),
     };
     let id = system.id();
-    let nodes = system.own_node_count().unwrap_or(5);
+    let nodes = system.description().own_node_count().unwrap_or(5);
     let mut story = "the node crashes and starts again";
     let mut faults =
         format!(r#"{{ "at": "13s", "for": "3s", "crash": {{ "target": {target} }} }}"#);
@@ -365,7 +365,7 @@ fn first_scenario_text(command: &str, system: &dyn AnySystem, schema: &str) -> S
     }
     // A file that leaves the network open gets that of the system's test.
     let mut network = "";
-    if system.assumptions().is_none() {
+    if system.description().assumptions.is_none() {
         network = r#"
   "network": { "delay": { "min": "1ms", "mean": "4ms" }, "loss": "1%" },"#;
     }

@@ -4,10 +4,9 @@
 mod edit;
 
 use edit::Edit;
-use interregnum_core::Span;
+use interregnum_core::{NodeSet, Span};
 use interregnum_sim::scenario::{
-    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Duration, Fault, MemberChange, Scenario,
-    SocketFault,
+    Chaos, ChaosKind, Duration, Fault, MemberChange, Scenario, SocketFault,
 };
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -30,10 +29,13 @@ pub(crate) struct Requests {
     /// The time of random faults without a call of `lasting`, if it is not the usual one.
     pub(crate) default_chaos_time: Option<Span>,
     pub(crate) clocks: Option<ClockErrors>,
+    pub(crate) script: Option<&'static str>,
     pub(crate) spares: Option<u8>,
+    /// The nodes of the kind whose members change.
+    pub(crate) possible_members: Option<NodeSet>,
     pub(crate) random_changes: Option<u8>,
     pub(crate) changes: Option<Vec<MemberChange>>,
-    /// The changes that the closures of `scenario` have made, in their order.
+    /// The changes that the editors have made, in their order.
     edits: Vec<Edit>,
     /// The closures of `edit_scenario`.
     pub(crate) editors: Vec<Editor>,
@@ -77,7 +79,9 @@ enum Setting {
     Chaos(&'static str, Option<Span>),
     Lasting(Span),
     Clocks(ClockErrors),
+    Script(&'static str),
     Spares(u8),
+    PossibleMembers(NodeSet),
     RandomChanges(u8),
 }
 
@@ -87,7 +91,9 @@ impl Setting {
             Self::Chaos(method, _) => method,
             Self::Lasting(_) => "lasting",
             Self::Clocks(_) => "assumes_clocks",
+            Self::Script(_) => "script",
             Self::Spares(_) => "members",
+            Self::PossibleMembers(_) => "members_of",
             Self::RandomChanges(_) => "random_changes",
         }
     }
@@ -113,6 +119,10 @@ impl Setting {
                     scenario.clocks.wall_offset = Duration(offset);
                 }
             }
+            Self::Script(name) => scenario.script = Some(name.to_owned()),
+            Self::PossibleMembers(nodes) => scenario.edit_members(|members| {
+                members.among = Some(nodes.iter().map(|node| node.0).collect());
+            }),
             Self::Spares(count) => scenario.edit_members(|members| members.spares = count),
             Self::RandomChanges(count) => scenario.edit_members(|members| members.random = count),
         }
@@ -127,35 +137,20 @@ impl Setting {
 }
 
 const fn default_chaos(time: Span) -> Chaos {
-    Chaos {
-        lasts: Duration(time),
-        limits: ChaosLimits::Tolerated,
-        settings: ChaosSettings::Fixed,
-        kinds: None,
-    }
+    Chaos::lasting(Duration(time))
 }
 
 impl Requests {
-    /// Shows the present scenario to a closure, and remembers the fields that it changes. The closure cannot be stored
-    /// instead, because it may borrow from its caller.
-    pub(crate) fn edit(&mut self, present: &Draft, change: impl FnOnce(&mut Scenario)) {
-        let mut changed = present.scenario.clone();
-        change(&mut changed);
-        self.edits.extend(Edit::between(&present.scenario, &changed));
-    }
-
     /// Returns these requests with the changes that the closures of `edit_scenario` make.
     pub(crate) fn completed(&self, name: &str, founders: u8) -> Self {
         let mut completed = self.clone();
         for editor in &self.editors {
-            let present = completed.draft(name, founders);
-            completed.edit(&present, &**editor);
+            let present = completed.draft(name, founders).scenario;
+            let mut changed = present.clone();
+            editor(&mut changed);
+            completed.edits.extend(Edit::between(&present, &changed));
         }
         completed
-    }
-
-    const fn editing_method(&self) -> &'static str {
-        if self.editors.is_empty() { "scenario" } else { "edit_scenario" }
     }
 
     /// Returns the scenario of a test without a file. `founders` is the number of nodes without the spares.
@@ -201,7 +196,7 @@ impl Requests {
             changes.push((edit.listing_method().unwrap_or("changes"), edit));
         }
         for edit in self.edits.iter().filter(|edit| edit.would_change(file)) {
-            changes.push((self.editing_method(), edit.clone()));
+            changes.push(("edit_scenario", edit.clone()));
         }
         changes
     }
@@ -226,7 +221,9 @@ impl Requests {
             chaos,
             self.lasting.map(Setting::Lasting),
             self.clocks.map(Setting::Clocks),
+            self.script.map(Setting::Script),
             self.spares.map(Setting::Spares),
+            self.possible_members.map(Setting::PossibleMembers),
             self.random_changes.map(Setting::RandomChanges),
         ];
         all.into_iter().flatten().collect()
@@ -258,7 +255,7 @@ impl Requests {
         // If a setting has an effect for a second time, an edit has undone it.
         for setting in settings {
             for edit in setting.edits_of(&draft.scenario) {
-                draft.contradict([setting.method(), self.editing_method()], &edit);
+                draft.contradict([setting.method(), "edit_scenario"], &edit);
             }
         }
         draft
@@ -277,7 +274,7 @@ impl Requests {
             if let Some(method) = edit.listing_method()
                 && edit.drops_unseen_items(&json)
             {
-                draft.contradict([method, self.editing_method()], edit);
+                draft.contradict([method, "edit_scenario"], edit);
             }
             edit.apply(&mut json);
         }

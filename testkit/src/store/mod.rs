@@ -13,9 +13,10 @@ use faults::{
     CONFLICT, HIDDEN_RETRY, LATE_COPY, LATE_EFFECT, LOST_ANSWER, LOST_REQUEST, SLOW_ANSWER,
 };
 use interregnum_sim::prelude::{
-    Contains, Context, Event, Input, Machine, Mixed, ProcessId, Span, System, Window, machine,
+    Contains, Context, Event, Input, Machine, Mixed, ProcessId, Span, Window, machine,
 };
-use interregnum_sim::scenario::{Fault, MessageFilter, SeamTrigger, Target};
+use interregnum_sim::scenario::{Fault, SeamTrigger, Target};
+use interregnum_sim::system::erased::seam_at;
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
 use std::num::NonZeroU32;
@@ -173,12 +174,7 @@ impl Debug for Store {
 /// Returns one of the [`faults`] for [`Simulation::faults`]. It hits this share of the requests of `callers`.
 #[must_use]
 pub fn store_fault(class: &str, callers: Target, percent: u32) -> Fault {
-    let mut fault = Fault::loss(callers, percent);
-    let only = MessageFilter { class: Some(class.to_owned()), ..MessageFilter::default() };
-    if let Some(loss) = &mut fault.loss {
-        loss.only = Some(only.clone());
-    }
-    fault
+    Fault::of_service(class, callers, percent)
 }
 
 impl<M: Machine<Message: Contains<StoreMessage>>> Simulation<Mixed<M>> {
@@ -186,10 +182,10 @@ impl<M: Machine<Message: Contains<StoreMessage>>> Simulation<Mixed<M>> {
     /// among them.
     pub fn store(mut self) -> Self {
         self.seam_finder = Some(|event| match event {
-            Event::Sent { message, .. } if matches!((*message).as_lower(), Some(StoreMessage::Request(_, it)) if it.is_write()) => {
+            Event::Sent { message, .. } if matches!(message.typed::<M::Message>().as_lower(), Some(StoreMessage::Request(_, it)) if it.is_write()) => {
                 Some(SeamTrigger::SERVICE_WRITE)
             }
-            _ => Self::seam(event),
+            _ => seam_at(event),
         });
         self.has_store = true;
         self.service::<Store>(KIND, |_, _| ())

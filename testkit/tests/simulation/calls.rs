@@ -3,7 +3,7 @@
 use super::*;
 use interregnum_sim::cluster::rng::{RandomSource, SeededRng};
 use interregnum_sim::scenario::{ChaosLimits, Duration, to_formatted_json};
-use interregnum_sim::system::System;
+use interregnum_sim::system::erased::DynSystem;
 use interregnum_testkit::store::{Blob, Precondition, Request, RequestId, StoreMessage, faults};
 
 type Call<M> = fn(Simulation<M>) -> Simulation<M>;
@@ -27,8 +27,7 @@ fn crash_at(millis: u64) -> Fault {
 
 /// Returns the scenario of a test, and the test itself.
 fn scenario_of<M: Machine>(test: Simulation<M>) -> (Scenario, Simulation<M>) {
-    let mut seen = None;
-    let test = test.scenario(|scenario| seen = Some(scenario.clone()));
+    let seen = test.description().assumptions.cloned();
     (seen.unwrap(), test)
 }
 
@@ -68,7 +67,7 @@ fn any_order_of_calls_gives_the_same_scenario_and_the_same_run() {
         Simulation::ordered_links,
         Simulation::needs_all_nodes,
         |test| {
-            test.scenario(|scenario| {
+            test.edit_scenario(move |scenario| {
                 scenario.faults.push(crash_at(200));
                 scenario.max_events = 50_000;
                 scenario.network.delay.min = Duration(Span::millis(2));
@@ -135,9 +134,9 @@ fn any_order_of_calls_gives_the_same_kinds_and_faults_of_services() {
     ];
     for seed in 0..20 {
         for test in two_orders(seed, begin, required, &[]) {
-            assert_eq!(System::service_faults(&test), [faults::LOST_ANSWER]);
+            assert_eq!(test.description().service_faults, [faults::LOST_ANSWER]);
             assert_eq!(test.target_words(), ["writer", "reader", "store", "any"]);
-            assert_eq!(test.node_kinds()[1].needed, 1);
+            assert_eq!(test.description().node_kinds[1].needed, 1);
         }
     }
 }
@@ -150,7 +149,8 @@ fn each_call_keeps_its_meaning_before_other_calls() {
     let listed = members(bare().changes([MemberChange::at(Span::ZERO).adding(1)]));
     assert_eq!((listed.changes.len(), listed.random), (1, 0));
 
-    let beyond = || bare().scenario(|it| it.chaos.as_mut().unwrap().limits = ChaosLimits::Beyond);
+    let beyond =
+        || bare().edit_scenario(move |it| it.chaos.as_mut().unwrap().limits = ChaosLimits::Beyond);
     for test in [beyond().further_faults([]), beyond().random_faults([ChaosKind::Crash])] {
         assert_eq!(scenario_of(test).0.chaos.unwrap().limits, ChaosLimits::Beyond);
     }
@@ -180,26 +180,27 @@ fn a_contradiction_names_both_calls_in_either_order() {
         ),
         (
             |test| test.lasting(Span::secs(1)),
-            |test| test.scenario(|it| it.duration = Some(Duration(Span::secs(9)))),
-            "`lasting` and `scenario` contradict each other, because they give `duration`",
+            |test| test.edit_scenario(move |it| it.duration = Some(Duration(Span::secs(9)))),
+            "`lasting` and `edit_scenario` contradict each other, because they give `duration`",
         ),
         (
             |test| test.further_faults([ChaosKind::Rot]),
-            |test| test.scenario(|it| it.chaos = None),
-            "`further_faults` and `scenario`",
+            |test| test.edit_scenario(move |it| it.chaos = None),
+            "`further_faults` and `edit_scenario`",
         ),
         (
             |test| test.assumes_clocks(Ppm(100), WallClocks::MayStep),
-            |test| test.scenario(|it| it.clocks.rate_ppm = 7),
-            "`assumes_clocks` and `scenario`",
+            |test| test.edit_scenario(move |it| it.clocks.rate_ppm = 7),
+            "`assumes_clocks` and `edit_scenario`",
         ),
     ];
     for (one, other, message) in pairs {
         failure(one(other(bare())), 0..1, &[message]);
         failure(other(one(bare())), 0..1, &[message]);
     }
-    let emptied = bare().faults([crash_at(1)]).scenario(|it| it.faults.clear());
-    failure(emptied.faults([crash_at(2)]), 0..1, &["`faults` and `scenario`"]);
+    let emptied = bare().faults([crash_at(1)]).edit_scenario(move |it| it.faults.clear());
+    // The closure sees the result of all other calls, so this is no contradiction.
+    assert!(scenario_of(emptied.faults([crash_at(2)])).0.faults.is_empty());
     failure(bare().random_changes(1), 0..1, &["`random_changes` needs a call of `members`"]);
     let without_sockets = bare().socket_faults([SocketFault::TcpReset]);
     failure(

@@ -36,9 +36,32 @@ fn a_node_that_keeps_restarting_is_no_excuse() {
         Fault::crash(2.into()).at(Span::millis(300 * number)).lasting(Span::millis(100))
     };
     let flapping = |script| served(script).faults((1..20).map(restart)).lasting(Span::secs(6));
-    flapping(script).assert_holds(0..3);
+    failure(flapping(script), 0..3, &["are inconclusive", "clients waited for longer"]);
     failure(flapping(script).recovers_fully(LIMIT), 0..3, &["{n0, n1} are enough to serve"]);
     flapping(answer).recovers_fully(LIMIT).assert_holds(0..3);
+}
+
+#[test]
+fn a_rare_path_is_off_during_a_long_wait_and_hides_no_dead_cluster() {
+    // After the path, a node answers nothing for as many ticks as `REST` says.
+    fn rests<const REST: u64>(node: &mut Node, input: Input<Node>, cx: &mut Context<'_, Node>) {
+        if matches!(input, Input::Timer(())) && cx.rarely("rest") {
+            node.received.insert(NodeId(0), node.number + REST);
+        }
+        if node.received.values().all(|until| *until <= node.number) {
+            answer(node, input, cx);
+        }
+    }
+    let test = |script: Script| {
+        let with_path =
+            |it: &mut Scenario| it.set_rare_paths(RarePaths::Listed(vec!["rest".to_owned()]));
+        served(script)
+            .recovers_fully(LIMIT)
+            .random_faults([ChaosKind::Delay])
+            .edit_scenario(with_path)
+    };
+    test(rests::<30>).assert_holds(0..5);
+    failure(test(rests::<100_000>), 0..5, &["no client was answered", "rare path `rest`"]);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The verdicts and messages of tests. One machine serves all of them, because each machine compiles the simulator anew.
+//! The verdicts and messages of tests. One machine serves most of them.
 
 #[path = "../../src/store/bucket.rs"]
 mod bucket;
@@ -10,16 +10,19 @@ mod date;
 mod fast_paths;
 mod full_recovery;
 mod kinds;
+mod load;
 mod named_faults;
 mod properties;
 mod rare_paths;
 mod recovery;
+mod scripts;
+mod shards;
 mod transactions;
 mod variety;
 
 use interregnum_sim::check::CallsAnswered;
 use interregnum_sim::outcome::verdict::{Verdict, judge};
-use interregnum_sim::scenario::{Crash, RarePaths, Scenario};
+use interregnum_sim::scenario::{Amount, Crash, FaultKind, RarePaths, Scenario};
 use interregnum_testkit::prelude::*;
 use std::collections::{BTreeMap, HashMap};
 use std::fs;
@@ -103,6 +106,8 @@ fn a_failure_names_its_evidence_its_seed_and_files_that_repeat_it() {
     let message = failure(forgetful(), 0..50, &parts);
     let page = message.split("The report: ").nth(1).unwrap().trim();
     assert!(fs::read_to_string(page).unwrap().contains("numbers grow"));
+    let (build, _) = page.split_once("/interregnum-failures/").expect(page);
+    assert!(std::env::current_exe().unwrap().starts_with(build), "{page}");
     let reduced = page.replace("index.html", "reduced.json");
     failure(forgetful().scenario_file(&reduced), 0..0, &["went back"]);
     let mut short: Scenario = serde_json::from_slice(&fs::read(&reduced).unwrap()).unwrap();
@@ -166,7 +171,8 @@ fn an_excused_failure_does_not_hide_one_that_is_held_back_after_it() {
             }
         }
     }
-    let excused = idle(1).scenario(|scenario| scenario.beyond = vec![ChaosKind::ClockRate]);
+    let excused =
+        idle(1).edit_scenario(move |scenario| scenario.beyond = vec![ChaosKind::ClockRate]);
     failure(excused.rule(|| Both), 0..1, &["T2 violated"]);
 }
 
@@ -205,7 +211,7 @@ fn assertions_after_a_crash_in_the_same_step_do_not_count() {
     let reduced =
         message.split("The report: ").nth(1).unwrap().trim().replace("index.html", "reduced.json");
     failure(simulation(1, script).scenario_file(reduced), 0..0, &parts[..1]);
-    crash.crash = Some(Crash { target: Target::All, after_effects: Some(1) });
+    crash.kind = FaultKind::Crash(Crash { target: Target::All, after_effects: Some(1) });
     simulation(1, script).faults([crash.clone()]).assert_holds(0..5);
     // Without a second effect, the process lives on.
     let lives: Script = |node, _, cx| cx.always(node.number != 3, "not three");
@@ -218,7 +224,8 @@ fn eventually_sees_the_healed_nodes() {
         cluster.nodes().count() == 2 && cluster.all(|node| node.number > 0)
     };
     let broken = || idle(3).faults([Fault::pause(Target::All)]);
-    let two_healed = || broken().scenario(|scenario| scenario.calm.healed = Some(vec![0, 2]));
+    let two_healed =
+        || broken().edit_scenario(move |scenario| scenario.calm.healed = Some(vec![0, 2]));
     two_healed().eventually("all tick", Span::secs(1), all_tick).assert_holds(0..10);
     failure(
         two_healed()
@@ -265,7 +272,7 @@ fn panics_and_mistakes_are_explained() {
     let led = || idle(3).role("leader", |node| node.number > 0).invariant("true", (), |(), _| true);
     failure(led().faults([Fault::crash("laeder".into())]), 0..5, &["did you mean `leader`"]);
     led().faults([Fault::crash("leader".into()).at(Span::secs(1))]).assert_holds(0..5);
-    failure(led().scenario(|scenario| scenario.cluster.nodes = 5), 0..5, &["expected 3"]);
+    failure(led().edit_scenario(move |scenario| scenario.cluster.nodes = 5), 0..5, &["expected 3"]);
 }
 
 #[test]
@@ -327,6 +334,7 @@ fn each_kind_of_fault_has_a_valid_constructor_and_prints_as_in_a_file() {
     let mut faults = vec![
         Fault::hold(target(), 50, time),
         Fault::slow(target(), 2),
+        Fault::throttle(target(), 8_000),
         Fault::clock_rate(target(), 9),
         Fault::partition(vec![target()]),
     ];
@@ -334,11 +342,11 @@ fn each_kind_of_fault_has_a_valid_constructor_and_prints_as_in_a_file() {
     faults.extend(shares.map(|new| new(target(), 50)));
     faults.extend(times.map(|new| new(target(), time)));
     assert!(
-        ChaosKind::ALL
+        ChaosKind::GENERAL
             .iter()
             .all(|kind| faults.iter().any(|fault| fault.chaos_kind() == Some(*kind)))
     );
-    assert_eq!(format!("{:?}", faults[4]), r#"{"at":"0ns","crash":{"target":{"node":1}}}"#);
+    assert_eq!(format!("{:?}", faults[5]), r#"{"at":"0ns","crash":{"target":{"node":1}}}"#);
     let text = serde_json::to_vec(&Scenario { faults, ..Scenario::new("node") }).unwrap();
     let registry = Registry::new().with(register(idle(3).any_size()));
     interregnum_sim::registry::load_scenario(&text, &registry).unwrap();
@@ -386,8 +394,8 @@ fn one_served_client_does_not_stand_for_all() {
     };
     serving(1).serves_all_within(time).assert_holds(0..2);
     failure(serving(3).serves_all_within(time), 0..1, &["was not answered for 1s"]);
-    let limit = [("clients_never_served".to_owned(), 1)].into();
-    let limited = serving(3).scenario(|scenario| scenario.expect.at_most = limit);
+    let limit = BTreeMap::from([("clients_never_served".to_owned(), Amount::Count(1))]);
+    let limited = serving(3).edit_scenario(move |scenario| scenario.expect.at_most = limit.clone());
     failure(limited, 0..1, &["too many `clients_never_served`: 2"]);
 }
 
@@ -422,7 +430,7 @@ fn a_healed_majority_that_cannot_serve_passes_only_with_a_required_count() {
     scenario.calm.healed = Some(vec![0, 1]);
     let outcome = register(too_few()).prepare(&scenario).unwrap().run(0);
     assert_eq!(judge(&scenario, &outcome).verdict, Verdict::Inconclusive);
-    scenario.expect.at_least.insert("safe".to_owned(), 1);
+    scenario.expect.at_least.insert("safe".to_owned(), Amount::Count(1));
     assert_eq!(judge(&scenario, &outcome).verdict, Verdict::Passed);
 }
 
@@ -447,7 +455,7 @@ fn a_panic_is_reduced_and_shown_with_its_place_and_its_planted_bug() {
     let script: Script = |_, _, cx| assert!(cx.life() == Life(1) || !cx.has_bug("trips"));
     let planted = simulation(1, script)
         .planted_bugs(["trips"])
-        .scenario(|it| it.mutant = Some("node/trips".into()));
+        .edit_scenario(move |it| it.mutant = Some("node/trips".into()));
     let parts =
         [", at testkit/tests/simulation/main.rs:", "to 1 fault", "n0 before it panicked: Node {"];
     let message = failure(planted, 0..20, &parts);

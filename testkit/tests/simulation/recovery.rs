@@ -128,7 +128,7 @@ fn clients_must_be_served_while_the_faults_do_not_change() {
     failure(three(answer::<1>), 0..1, &["although the faults have not changed"]);
     three(answer::<3>).assert_holds(0..5);
     three(answer::<1>).needs_all_nodes().assert_holds(0..5);
-    three(answer::<1>).ready_when(|_| false).assert_holds(0..5);
+    failure(three(answer::<1>).ready_when(|_| false), 0..5, &["are inconclusive", "was not ready"]);
     three(answer::<1>).edit_scenario(|it| it.calm.healed = Some(vec![0, 1])).assert_holds(0..5);
     let rests: Script = |node, input, cx| {
         if !(10..90).contains(&node.number) {
@@ -136,7 +136,11 @@ fn clients_must_be_served_while_the_faults_do_not_change() {
         }
     };
     let without_faults = simulation(1, rests).clients(2, |_| ()).random_faults([]);
-    without_faults.serves_within(Span::secs(1)).assert_holds(0..5);
+    failure(
+        without_faults.serves_within(Span::secs(1)),
+        0..5,
+        &["are inconclusive", "no fault acted"],
+    );
     let script: Script = answer::<1>;
     let front = Simulation::<Node>::of_kind("front", 1, move |_, _| script);
     without_first_node(front.kind::<Node>("back", 3, move |_, _| script)).assert_holds(0..5);
@@ -168,7 +172,7 @@ fn service_under_slowness_is_judged_only_if_the_test_asks_for_it() {
     };
     let asking =
         |script| test(script).serves_under_slowness(|slowness| slowness.round_trip().times(10));
-    test(answer::<10>).assert_holds(0..2);
+    failure(test(answer::<10>), 0..2, &["are inconclusive", "no limit applies under the slowness"]);
     failure(asking(answer::<10>), 0..1, &["under this slowness the limit is"]);
     asking(answer::<100>).assert_holds(0..2);
 }

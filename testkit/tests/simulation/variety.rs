@@ -2,7 +2,7 @@
 
 use super::failure;
 use interregnum_sim::registry::{LoadedScenario, load_scenario};
-use interregnum_sim::scenario::{LocatedMistake, to_formatted_json};
+use interregnum_sim::scenario::{FaultKind, LocatedMistake, to_formatted_json};
 use interregnum_testkit::prelude::*;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -218,7 +218,9 @@ fn a_file_inherits_the_assumptions_that_it_leaves_open() {
     let mut errors = BTreeSet::new();
     for seed in 0..30 {
         for fault in given.prepared.explicit(seed).unwrap().faults {
-            errors.extend(fault.clock_rate.map(|rate| rate.ppm.unsigned_abs()));
+            if let FaultKind::ClockRate(rate) = fault.kind {
+                errors.insert(rate.ppm.unsigned_abs());
+            }
         }
     }
     assert_eq!(errors.last(), Some(&4_975));

@@ -7,7 +7,7 @@
 
 #![expect(clippy::float_arithmetic, reason = "no run depends on these figures")]
 
-#[expect(dead_code, reason = "only the tests of the example change its members")]
+#[expect(dead_code, unused_imports, reason = "the tests of the example need more of it")]
 #[path = "../../../examples/raft/mod.rs"]
 mod raft;
 

@@ -6,6 +6,7 @@
 
 mod bare_event_loop;
 mod commands;
+mod jobs;
 mod memory;
 mod roles;
 mod transactions;
@@ -40,6 +41,9 @@ fn main() {
     if std::env::args().any(|arg| arg == "roles") {
         return roles::compare();
     }
+    if std::env::args().any(|arg| arg == "jobs") {
+        return jobs::compare();
+    }
     let scale = if is_test { 100 } else { 1 };
     println!("{:<44} {:>12} {:>14} {:>9}", "", "events", "events/CPU-s", "of bare");
     let steady = NODE_COUNTS.map(|nodes| prepare(&steady_scenario(nodes, 60 / scale.min(30))));
@@ -64,6 +68,7 @@ fn main() {
     measure_short_runs(is_test, bare_rate);
     if !is_test {
         roles::compare();
+        jobs::compare();
         memory::compare();
         transactions::compare();
         commands::compare(&[

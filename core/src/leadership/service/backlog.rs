@@ -24,7 +24,18 @@ impl<N: RoleKey> Backlog<N> {
 
     /// Adds a change. If one with the same subject waits, the later of the two takes its place.
     pub(super) fn push(&mut self, change: Change<N>) {
-        match self.changes.iter_mut().find(|waiting| subject(waiting) == subject(&change)) {
+        self.replace_or_push(change, |waiting| subject(waiting) == subject(&change));
+    }
+
+    /// Like [`Self::push`], with the planted bug that a wish and its withdrawal do not replace each other.
+    pub(super) fn push_beside_other_kinds(&mut self, change: Change<N>) {
+        self.replace_or_push(change, |waiting| {
+            subject(waiting) == subject(&change) && discriminant(waiting) == discriminant(&change)
+        });
+    }
+
+    fn replace_or_push(&mut self, change: Change<N>, is_rival: impl Fn(&Change<N>) -> bool) {
+        match self.changes.iter_mut().find(|waiting| is_rival(waiting)) {
             Some(waiting) if is_later(&change, waiting) => *waiting = change,
             Some(_) => {}
             None => self.changes.push_back(change),

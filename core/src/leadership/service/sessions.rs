@@ -2,7 +2,7 @@
 
 use super::silences::Silence;
 use super::{SeenSession, Service};
-use crate::internal::{Adaptation, FIXED_TIMING};
+use crate::behaviour::{Adaptation, FIXED_TIMING};
 use crate::leadership::message::{Change, RoleKey, SessionId, Ticket};
 use crate::leadership::rules::Rules;
 use crate::leadership::{Config, LeadershipProcess, RoleLog};
@@ -10,15 +10,22 @@ use crate::starts::StartNumber;
 use crate::{Context, Deadline, Layers, LocalTime, NodeId};
 use alloc::vec::Vec;
 
+/// Whether the time for a renewal has come.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Renewal {
+    Early,
+    Due,
+}
+
 impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
-    /// Renews this node's session, or opens a new one. If no renewal `is_due`, this happens only for the first renewal
+    /// Renews this node's session, or opens a new one. If no renewal is due, this happens only for the first renewal
     /// of a new session, or after the old session has lapsed.
     pub(super) fn renew_session(
         &mut self,
         config: &Config<R>,
         me: NodeId,
         now: LocalTime,
-        is_due: bool,
+        renewal: Renewal,
         changes: &mut Vec<Change<N>>,
     ) {
         if !self.starts.durable || !self.starts.known {
@@ -27,12 +34,12 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         let earlier_lapse_count = self.lapse_count;
         let is_open = self.update_session(config, me, now);
         let session = self.own_session_id();
-        if is_open && (is_due || self.last_renewal == 0) {
+        if is_open && (renewal == Renewal::Due || self.last_renewal == 0) {
             self.last_renewal = config.rules.next_renewal_number(self.last_renewal);
             self.renewal_times.insert(self.last_renewal, now);
             changes.push(Change::Renew { node: me, session, seq: self.last_renewal });
         } else if !is_open
-            && (is_due || self.lapse_count > earlier_lapse_count)
+            && (renewal == Renewal::Due || self.lapse_count > earlier_lapse_count)
             && config.rules.asks_for_session(self.has_earlier_session(me))
         {
             changes.push(Change::Open { node: me, session, lasts: config.terms.session });
@@ -54,7 +61,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
     }
 
     /// Returns the identifier of this node's session: the current one, or the next one to open.
-    const fn own_session_id(&self) -> SessionId {
+    pub(super) const fn own_session_id(&self) -> SessionId {
         SessionId { start: self.starts.current, lapses: self.lapse_count }
     }
 

@@ -10,7 +10,7 @@ use crate::starts::StartNumber;
 use crate::{DiskImage, DiskPlace, Fingerprint, Layers, NodeId, NodeSet, Span, StableHash};
 use litemap::LiteMap;
 
-/// The slots for each node. The released type [`Record`] can gain no variant, so a silence is stored as numbers of 32 bits in
+/// The slots for each node. The data folders of `regent` hold a silence as numbers of 32 bits in
 /// records of the kind `Start`. The last two are a checksum, which reveals a mix of two silences after a power failure.
 const WORD_COUNT: usize = 8;
 

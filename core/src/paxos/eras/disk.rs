@@ -220,8 +220,8 @@ impl<A: App, R: Rules> Eras<A, R> {
                     era.admitted.get(&me).is_some_and(|own| own.disk == self.record.disk);
                 let is_member =
                     era.members.contains(me) && (has_own_disk || cx.has_bug("ignores-disk-number"));
-                let place = (era.number, self.volume());
-                self.log = is_member.then(|| EraLog::boot(in_era(), place, &image, cx));
+                let (number, volume) = (era.number, self.volume());
+                self.log = is_member.then(|| EraLog::boot(in_era(), number, volume, &image, cx));
                 return;
             }
         }

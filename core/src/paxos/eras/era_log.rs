@@ -17,7 +17,8 @@ pub(super) struct EraLog<A: App, R: Rules> {
 impl<A: App, R: Rules> EraLog<A, R> {
     pub(super) fn boot(
         config: Config<R>,
-        (era, volume): (u64, Volume),
+        era: u64,
+        volume: Volume,
         image: &EraImage<A>,
         cx: &mut Context<'_, Eras<A, R>>,
     ) -> Self {

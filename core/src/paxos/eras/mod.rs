@@ -155,6 +155,13 @@ impl<A: App, R: Rules> Machine for Eras<A, R> {
         }
         self.hand_over_if_stopped(config, cx);
     }
+
+    fn on_stop_request(&mut self, _: &Config<R>, cx: &mut Context<'_, Self>) {
+        if let Some(log) = &mut self.log {
+            log.run(cx, |paxos, config, cx| paxos.hand_over(config, cx));
+        }
+        cx.halt(crate::machine::STOPS_ON_REQUEST);
+    }
 }
 
 impl<A: App, R: Rules> Eras<A, R> {

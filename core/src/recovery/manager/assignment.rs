@@ -70,16 +70,10 @@ impl Selection<'_> {
         Some(nodes_by_rank)
     }
 
-    /// Returns the number of neighbours in a ring of nodes that share a group.
-    pub(super) fn shared_count(&self, ring: &[NodeId]) -> usize {
-        let pairs = ring.iter().zip(ring.iter().cycle().skip(1));
-        pairs.filter(|(one, next)| self.share_group(**one, **next)).count()
-    }
-
     /// Returns a ring in which a spare has replaced one node, if fewer neighbours then share a group.
     fn with_one_spare(&self, ring: &[NodeId], available: NodeSet) -> Option<Vec<NodeId>> {
-        let shared_count = self.shared_count(ring);
-        if shared_count == 0 || self.loss_policy == LossPolicy::Wait {
+        let count = shared_count(self.groups, ring);
+        if count == 0 || self.loss_policy == LossPolicy::Wait {
             return None;
         }
         let working: NodeSet = ring.iter().copied().collect();
@@ -97,7 +91,7 @@ impl Selection<'_> {
                 let mut changed = ring.to_vec();
                 changed[index] = spare;
                 self.separate_groups(&mut changed);
-                if self.shared_count(&changed) < shared_count {
+                if shared_count(self.groups, &changed) < count {
                     return Some(changed);
                 }
             }
@@ -106,7 +100,7 @@ impl Selection<'_> {
     }
 
     fn share_group(&self, one: NodeId, other: NodeId) -> bool {
-        self.groups.iter().any(|group| group.contains(one) && group.contains(other))
+        share_group(self.groups, one, other)
     }
 
     /// Reorders a ring of nodes until no neighbours share a group, as far as that is possible.
@@ -133,4 +127,14 @@ impl Selection<'_> {
             ring[ranks].reverse();
         }
     }
+}
+
+/// Returns the number of neighbours in a ring of nodes that share a group.
+pub(super) fn shared_count(groups: &[NodeSet], ring: &[NodeId]) -> usize {
+    let pairs = ring.iter().zip(ring.iter().cycle().skip(1));
+    pairs.filter(|(one, next)| share_group(groups, **one, **next)).count()
+}
+
+fn share_group(groups: &[NodeSet], one: NodeId, other: NodeId) -> bool {
+    groups.iter().any(|group| group.contains(one) && group.contains(other))
 }

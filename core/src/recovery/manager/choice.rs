@@ -18,6 +18,16 @@ pub(super) enum Objection {
     Rank(NodeId),
 }
 
+impl Objection {
+    /// Adds the objections against a pair of nodes. A single node should at least have no rank.
+    pub(super) fn add((one, other): (NodeId, NodeId), objections: &mut Vec<Self>) {
+        objections.push(Self::Together(one, other));
+        if one == other {
+            objections.push(Self::Rank(one));
+        }
+    }
+}
+
 /// The order in which nodes are left out, and in which spares are passed over, if the objections leave a choice.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Suspicion {
@@ -25,7 +35,6 @@ pub(super) struct Suspicion {
     pub(super) conflict_count: u32,
     pub(super) is_spare: bool,
     pub(super) is_unmeasured: bool,
-    pub(super) losses: u8,
     pub(super) accusation_count: u32,
     pub(super) demotion_count: u32,
 }
@@ -50,9 +59,9 @@ pub(super) struct Assignment {
     pub(super) spares: NodeSet,
 }
 
-/// The number of sets of members that one choice may look at. Conflicts can form any graph, so an exact answer for many nodes
+/// The number of sets of members that one search may look at. Conflicts can form any graph, so an exact answer for many nodes
 /// could take forever. Eight nodes never need so many.
-const MAX_STEPS: u32 = 20_000;
+const MAX_STEPS: u32 = 512;
 
 /// The search for members that heed some objections.
 struct Search<'s> {
@@ -86,7 +95,7 @@ impl Selection<'_> {
             without_rank: NodeSet::EMPTY,
             steps_left: MAX_STEPS,
         };
-        let mut members = search.best_members(available, 0)?;
+        let mut members = search.find(available)?;
         for objection in objections {
             let before = (search.opponents.clone(), search.without_rank);
             let is_heeded = match *objection {
@@ -101,14 +110,19 @@ impl Selection<'_> {
                 }
             };
             if !is_heeded {
-                match search.best_members(available, 0) {
+                // Usually one member can go. That is found at once, however many objections there are.
+                match search.find(members).or_else(|| search.find(available)) {
                     Some(found) => members = found,
                     None => (search.opponents, search.without_rank) = before,
                 }
             }
         }
         // With all objections known, it is clearer which side of a conflict is to blame.
-        let members = search.best_members(available, 0).unwrap_or(members);
+        let count = search.working_count(members);
+        let members = search
+            .find(available)
+            .filter(|it| search.working_count(*it) >= count)
+            .unwrap_or(members);
         let ranks = self.assign_ranks(members.difference(search.without_rank))?;
         let spares = members.difference(ranks.iter().copied().collect());
         Some(Assignment { ranks, spares })
@@ -116,6 +130,11 @@ impl Selection<'_> {
 }
 
 impl Search<'_> {
+    fn find(&mut self, nodes: NodeSet) -> Option<NodeSet> {
+        self.steps_left = MAX_STEPS;
+        self.best_members(nodes, 0)
+    }
+
     /// Returns the subset without conflicts in which the most nodes work, if more than `least_count` do.
     ///
     /// Of the node with the most conflicts, either itself or all its opponents must go. So this tries both, in that order.

@@ -5,43 +5,37 @@
 //! their epochs. The coordinator waits briefly after the first sign of a fault, so that several faults at once lead to
 //! one new epoch.
 //!
-//! **The choice of nodes.** Each node measures how much it would slow a step down (`health`). Nodes that accuse each other, or do
-//! not hear each other, are in conflict (`evidence`). One function heeds as much of this evidence as the job can afford, and
-//! assigns the ranks (`choice`, `assignment`). The coordinator uses the result at once if the epoch cannot continue. If the epoch
-//! runs, it uses the result only after that has been clearly better for the time `recovery`: it has no slow node, or more nodes,
-//! or fewer copies in one group. A node that keeps losing its place waits four times as long each time.
+//! A change of a running epoch is *planned*: a worker is leaving, or other nodes would do clearly better (`improvement`). The
+//! coordinator then has the job saved first, so that it loses no step. If the checkpoint does not come in time, the change goes on
+//! as a failure would.
 
 use super::Manager;
-use super::choice::{Assignment, Selection};
-use super::evidence::find_conflicts;
-use super::health::slow_nodes;
-use crate::recovery::epochs::{Command, Epochs, RequiredOverlap};
+use super::choice::Assignment;
+use super::evidence::{Failure, find_conflicts};
+use super::improvement::required_overlap;
+use crate::recovery::epochs::{Command, Epochs, Saving};
 use crate::recovery::id::{Epoch, NodeLife};
 use crate::recovery::rules::Rules;
 use crate::recovery::{Config, Cx, LossPolicy};
 use crate::{Deadline, LocalTime, NodeId, NodeSet};
 use alloc::boxed::Box;
-use alloc::vec::Vec;
-
-/// While a worker is slow, even a spare that has often failed waits for no more pauses than this.
-const PAUSES_BESIDE_SLOW_WORKER: u64 = 4;
 
 #[derive(Debug, Default)]
 pub(super) struct Coordinator {
-    /// The epoch that the following fields describe. `None` while this node does not direct.
-    epoch: Option<Epoch>,
-    /// The time at which this node began to direct the epoch.
+    /// The epoch that the following fields describe, and true if it must be saved. `None` while this node does not direct.
+    phase: Option<(Epoch, bool)>,
+    /// The time at which this node began to direct that phase.
     began_at: LocalTime,
     /// The time at which the next epoch is formed, after a fault.
     next_epoch_at: Option<Deadline>,
-    /// The number of attempts to form the next epoch. The requests to the log choose different ways to its leader.
+    /// The number of attempts to end the phase. The requests to the log choose different ways to its leader.
     pub(super) request_count: u8,
     /// The time since which there is a clearly better assignment than that of the running epoch.
-    improvable_since: Option<LocalTime>,
+    pub(super) improvable_since: Option<LocalTime>,
 }
 
 impl Manager {
-    /// Forms the next epoch if the current one cannot continue, or if other nodes would do clearly better.
+    /// Forms the next epoch if the current one cannot continue, or plans a change.
     pub(super) fn form_epoch_if_needed<R: Rules>(
         &mut self,
         config: &Config<R>,
@@ -49,26 +43,37 @@ impl Manager {
         cx: &mut Cx<'_, R>,
     ) {
         let available = self.available_nodes(config, now);
-        self.evidence.follow(&self.table, available, now);
+        let leaving = self.leaving_nodes(config);
+        self.evidence.follow(&self.table, available, leaving, now);
         self.evidence.expire(&self.table, &config.rules, now);
         if !self.directs(config, now) {
-            self.coordinator.epoch = None;
+            self.coordinator.phase = None;
             return;
         }
         let settings = config.settings();
         let epoch = self.table.current();
-        if self.coordinator.epoch != Some(epoch) {
-            self.coordinator =
-                Coordinator { epoch: Some(epoch), began_at: now, ..Coordinator::default() };
+        let is_planned = self.table.saving != Saving::NotAsked;
+        let phase = Some((epoch, is_planned));
+        if self.coordinator.phase != phase {
+            self.coordinator = Coordinator { phase, began_at: now, ..Coordinator::default() };
         }
         self.note_silences(config, now);
-        let has_timed_out = !self.table.runs
+        let staying = available.difference(leaving);
+        if self.table.saving == Saving::Done {
+            let waiting = leaving.intersection(self.working).intersection(available);
+            let nodes =
+                if self.can_replace_worker(config) { staying.union(waiting) } else { staying };
+            let assignment = self.best_assignment(config, self.trusted_nodes(config, nodes, now));
+            let assignment = assignment.or_else(|| self.best_assignment(config, nodes));
+            return self.request_epoch(config, assignment, now, cx);
+        }
+        let has_timed_out = (!self.table.runs || is_planned)
             && now.since(self.coordinator.began_at) >= self.recovery_time(config, now);
         let needs_spares = config.rules.needs_spares(self.table.runs);
         if !needs_new_epoch(&self.table, available, needs_spares, has_timed_out) {
             self.coordinator.next_epoch_at = None;
-            if let Some(better) = self.due_improvement(config, available, now) {
-                self.request_epoch(config, Some(better), now, cx);
+            if self.table.runs && !is_planned {
+                self.plan_change(config, staying, now, cx);
             }
             return;
         }
@@ -82,110 +87,60 @@ impl Manager {
         }
         // A silence that still lasts is newer evidence than an accusation.
         let accused_at = LocalTime(now.0.saturating_sub(1));
-        let log_leader = if self.leads_log() { Some(config.me()) } else { self.leader };
-        for nodes in find_conflicts(&self.table, log_leader.filter(|_| settings.keepers > 2)) {
-            self.evidence.add_conflict(nodes, epoch, accused_at);
+        for failure in find_conflicts(&self.table) {
+            self.evidence.add_failure(failure, epoch, accused_at);
         }
         self.note_silences(config, now);
-        let slow = self.slow_nodes(config, available, false);
-        let assignment = self.with_selection(config, available, &slow, |selection| {
-            selection.choose(available, &self.evidence.objections(&slow, &config.rules))
-        });
+        let assignment = self.best_assignment(config, staying);
         self.request_epoch(config, assignment, now, cx);
     }
 
-    /// Returns an assignment that should now replace that of the running epoch.
-    fn due_improvement<R: Rules>(
+    /// Has the job saved if a worker is leaving, or if an improvement is due.
+    fn plan_change<R: Rules>(
         &mut self,
         config: &Config<R>,
-        available: NodeSet,
+        staying: NodeSet,
         now: LocalTime,
-    ) -> Option<Assignment> {
-        let since = self.coordinator.improvable_since.take().unwrap_or(now);
-        if !self.table.runs {
-            return None;
+        cx: &mut Cx<'_, R>,
+    ) {
+        let trusted = self.trusted_nodes(config, staying, now);
+        if self.working.is_subset(staying) && !self.is_improvement_due(config, trusted, now) {
+            return;
         }
-        let working = self.table.roster.working_nodes();
-        let has_slow_worker =
-            self.slow_nodes(config, available, true).iter().any(|node| working.contains(*node));
-        let most_pauses = if has_slow_worker { PAUSES_BESIDE_SLOW_WORKER } else { u64::MAX };
-        let mut trusted = self.evidence.trusted_nodes(most_pauses, now).intersection(available);
-        for node in trusted.difference(working).iter() {
-            if self.evidence.reports[node].is_none() {
-                trusted.remove(node);
-            }
+        if config.rules.saves_first() {
+            self.request(config, Some(Command::Save(self.table.current())), now, cx);
+        } else {
+            self.request_epoch(config, self.best_assignment(config, trusted), now, cx);
         }
-        let slow = self.slow_nodes(config, trusted, true);
-        let ring = Vec::from_iter(self.table.roster.ranks.iter().map(|member| member.node));
-        let is_slow = |ring: &[NodeId]| ring.iter().any(|node| slow.contains(node));
-        let is_due = now.since(since) >= config.settings().recovery;
-        let (better, is_due) = self.with_selection(config, trusted, &slow, |selection| {
-            let shared_count = selection.shared_count(&ring);
-            if !is_slow(&ring) && working.len() as usize == ring.len() && shared_count == 0 {
-                return None;
-            }
-            let next =
-                selection.choose(trusted, &self.evidence.objections(&slow, &config.rules))?;
-            let next_count = NodeSet::from_iter(next.ranks.iter().copied()).len();
-            let is_due = if is_slow(&ring) != is_slow(&next.ranks) {
-                is_slow(&ring).then(|| config.rules.replaces_slow_nodes(is_due))
-            } else if next_count != working.len() {
-                (next_count > working.len()).then(|| config.rules.grows(is_due))
-            } else {
-                let is_safer = next_count as usize == ring.len()
-                    && selection.shared_count(&next.ranks) < shared_count;
-                is_safer.then(|| config.rules.separates_copies(is_due))
-            };
-            Some((next, is_due?))
-        })?;
-        self.coordinator.improvable_since = Some(since);
-        is_due.then_some(better)
     }
 
-    fn slow_nodes<R: Rules>(
-        &self,
-        config: &Config<R>,
-        available: NodeSet,
-        is_running: bool,
-    ) -> Vec<NodeId> {
-        let fewest = config
-            .rules
-            .loss_policy(config.loss_policy())
-            .fewest_nodes(config.settings().ranks.into());
-        slow_nodes(config, &self.evidence.reports, available, fewest, is_running)
+    /// Returns true if the members of the epoch can go on without one of its workers.
+    pub(super) fn can_replace_worker<R>(&self, config: &Config<R>) -> bool {
+        let policy = config.loss_policy();
+        let fewest = policy.fewest_nodes(config.settings().ranks.into());
+        policy != LossPolicy::Wait && self.members.len() as usize > fewest
     }
 
-    fn with_selection<R: Rules, T>(
-        &self,
-        config: &Config<R>,
-        available: NodeSet,
-        slow_nodes: &[NodeId],
-        work: impl FnOnce(&Selection<'_>) -> T,
-    ) -> T {
-        work(&Selection {
-            table: &self.table,
-            rank_count: config.settings().ranks.into(),
-            loss_policy: config.rules.loss_policy(config.loss_policy()),
-            overlap: required_overlap(config),
-            suspicions: &self.evidence.suspicions(slow_nodes, available),
-            groups: config.groups(),
-            load: &|rank_count| config.rules.node_load(rank_count),
-        })
+    pub(super) fn leaving_nodes<R>(&self, config: &Config<R>) -> NodeSet {
+        let others = self.watched.iter().filter(|node| self.peers[*node].is_leaving);
+        others.chain(self.is_leaving.then_some(config.me())).collect()
     }
 
-    /// Adds a conflict for each node that another one does not hear, although both have had time for that. The reports of nodes
-    /// that this one does not hear are out of date.
+    /// Adds a conflict for each node that one of its watchers does not hear, although both have had time for that. The reports of
+    /// nodes that this one does not hear are out of date.
     fn note_silences<R: Rules>(&mut self, config: &Config<R>, now: LocalTime) {
         let heard = self.heard_nodes(now);
         let steady = self.evidence.steady_nodes(config.settings().suspect, now);
-        for node in config.others().filter(|node| !heard.contains(*node)) {
+        for node in self.watched.difference(heard).iter() {
             self.evidence.reports[node] = None;
         }
         for listener in steady.iter().filter(|node| heard.contains(*node) || *node == config.me()) {
             let hears = if listener == config.me() { heard } else { self.peers[listener].hears };
-            for node in steady.difference(hears).iter() {
-                if node != listener && config.rules.remembers_conflicts() {
-                    self.evidence.add_conflict((listener, node), self.table.current(), now);
+            let expected = steady.intersection(config.settings().watched_by(listener));
+            for node in expected.difference(hears).iter() {
+                if config.rules.remembers_conflicts() {
+                    let failure = Failure::Accused { by: listener, node };
+                    self.evidence.add_failure(failure, self.table.current(), now);
                 }
             }
         }
@@ -207,14 +162,23 @@ impl Manager {
             spares: spares.iter().filter_map(life).collect(),
             link: required_overlap(config),
         });
+        self.request(config, form, now, cx);
+    }
+
+    fn request<R: Rules>(
+        &mut self,
+        config: &Config<R>,
+        command: Option<Command>,
+        now: LocalTime,
+        cx: &mut Cx<'_, R>,
+    ) {
         let to = self.next_recipient(config, self.coordinator.request_count);
         self.coordinator.request_count = self.coordinator.request_count.saturating_add(1);
-        match (form, self.term(now)) {
-            (Some(form), Some(term)) => {
-                let command = Command::Direct { term, command: Box::new(form) };
-                self.submit(config, command, to, cx);
+        match (command, self.term(now)) {
+            (Some(command), Some(term)) => {
+                self.submit(config, Command::Direct { term, command: Box::new(command) }, to, cx);
             }
-            (Some(form), None) => self.submit(config, form, to, cx),
+            (Some(command), None) => self.submit(config, command, to, cx),
             (None, _) => cx.probe("recovery/waits-for-nodes"),
         }
     }
@@ -238,19 +202,8 @@ impl Manager {
     }
 }
 
-/// Returns the earlier epoch with which a new one must have a node in common, or all nodes if the job waits for each.
-fn required_overlap<R: Rules>(config: &Config<R>) -> RequiredOverlap {
-    let loss_policy = config.rules.loss_policy(config.loss_policy());
-    match config.rules.required_overlap() {
-        RequiredOverlap::LastThatRan if loss_policy == LossPolicy::Wait => {
-            RequiredOverlap::AllThatRan
-        }
-        overlap => overlap,
-    }
-}
-
 /// Returns true if there is no epoch yet, or if the current one cannot continue. `has_timed_out` is true if the epoch
-/// should run by now.
+/// should run by now, or be saved.
 fn needs_new_epoch(
     table: &Epochs,
     available: NodeSet,
@@ -268,5 +221,5 @@ fn needs_new_epoch(
         || !table.blames.is_empty()
         || roster.ranks.iter().chain(spares).any(has_left)
         || has_awaited_node
-        || (has_timed_out && !table.runs && table.lacks.is_empty())
+        || (has_timed_out && table.lacks.is_empty())
 }

@@ -7,7 +7,7 @@
 
 use super::Manager;
 use crate::leadership::{self, CorrectRules, LeadershipProcess, Priority, RoleName};
-use crate::machine::forward_all_but_emit;
+use crate::machine::{STOPS_ON_REQUEST, forward_all_but_emit};
 use crate::recovery::message::{Message, Record, Ticket, Timer};
 use crate::recovery::rules::Rules;
 use crate::recovery::{Config, Cx, ROLE_VOLUMES, Recovery, RoleService, Settings};
@@ -120,6 +120,18 @@ impl Manager {
         }
     }
 
+    /// Halts this service. With roles, it first leaves them, and the library halts it once their log knows that.
+    pub(super) fn halt_without_roles<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
+        let (Some(director), Some(roles)) = (&mut self.director, config.roles()) else {
+            return cx.halt(STOPS_ON_REQUEST);
+        };
+        let me = cx.me();
+        let mut host = RoleHost { outer: cx.host() };
+        if let LeadershipProcess::Library(library) = &mut *director.0 {
+            library.begin_to_stop(roles, &mut Context::new(me, &mut host));
+        }
+    }
+
     pub(super) fn directs<R: Rules>(&self, config: &Config<R>, now: LocalTime) -> bool {
         match self.director {
             Some(_) => config.rules.may_direct(self.term(now).is_some()),
@@ -140,7 +152,7 @@ impl Manager {
     ) {
         let changes = self.table.changes;
         let is_waiting = self.coordinator.request_count > 0
-            || self.peers.iter().any(|(_, peer)| peer.changes > changes)
+            || self.watched.iter().any(|node| self.peers[node].changes > changes)
             || !self.missing_commands(config).is_empty();
         let is_stuck = self.term(now).is_some() && is_waiting && self.stuck.0 == changes;
         self.stuck = (changes, if is_stuck { self.stuck.1.saturating_add(1) } else { 0 });

@@ -3,6 +3,8 @@
 //! All evidence expires. The unit of its times is the setting `recovery`, which is called the *pause* here.
 
 use super::choice::{Objection, Suspicion};
+use super::health::Delay;
+use crate::recovery::Settings;
 use crate::recovery::echo::Health;
 use crate::recovery::epochs::{Accusation, Epochs};
 use crate::recovery::id::{Epoch, NodeLife, Rank};
@@ -28,15 +30,28 @@ pub(super) struct Evidence {
     working: NodeSet,
     members: NodeSet,
     pause: Span,
+    /// The time that the failure of a node may cost the job.
+    harm: Span,
 }
 
-/// Two nodes that could not work together.
+/// A reason why an epoch cannot continue.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Failure {
+    /// A node has waited too long for another one, or for itself.
+    Accused { by: NodeId, node: NodeId },
+    /// A process of this node has ended. A restart may be enough after that.
+    Ended(NodeId),
+}
+
+/// Two nodes that could not work together, or only slowly.
 #[derive(Clone, Copy, Debug)]
 struct Conflict {
     epoch: Epoch,
     seen_at: LocalTime,
-    /// False if it has expired, or is the first failure of a node's own processes. A restart may be enough after that.
+    /// False if it has expired, or is the first end of a node's own processes.
     is_objection: bool,
+    /// The time that it adds to each step. `None` for a failure.
+    excess: Option<Span>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -44,6 +59,8 @@ struct History {
     life: Option<NodeLife>,
     /// The time since which this life is available without interruption.
     available_since: Option<LocalTime>,
+    /// The time at which it last got a rank, or a place as a spare.
+    placed_at: LocalTime,
     /// The number of times in quick succession that the node has lost its rank or its place as a spare, and the last such time.
     demotion_count: u32,
     demoted_at: LocalTime,
@@ -57,7 +74,8 @@ impl History {
 }
 
 impl Evidence {
-    pub(super) fn new(node_count: u8, pause: Span) -> Self {
+    pub(super) fn new(settings: &Settings) -> Self {
+        let Settings { nodes: node_count, recovery: pause, work, interval, .. } = *settings;
         Self {
             reports: NodeMap::new(node_count, |_| None),
             conflicts: BTreeMap::new(),
@@ -65,14 +83,25 @@ impl Evidence {
             working: NodeSet::EMPTY,
             members: NodeSet::EMPTY,
             pause,
+            harm: pause + work.max.times(interval),
         }
     }
 
     /// Notes restarts, returns and demotions. A restart ends the conflicts of a node with others.
-    pub(super) fn follow(&mut self, table: &Epochs, available: NodeSet, now: LocalTime) {
+    ///
+    /// A node that is only away is no repeat offender, unless it has held its place for less time than its failure may cost. One that
+    /// is `leaving` in order costs nothing.
+    pub(super) fn follow(
+        &mut self,
+        table: &Epochs,
+        available: NodeSet,
+        leaving: NodeSet,
+        now: LocalTime,
+    ) {
         let working = table.roster.working_nodes();
         let members = table.roster.nodes();
         let demoted = self.working.difference(working).union(self.members.difference(members));
+        let placed = working.difference(self.working).union(members.difference(self.members));
         (self.working, self.members) = (working, members);
         for (node, history) in self.histories.iter_mut() {
             if history.life != table.latest_life(node) {
@@ -82,12 +111,20 @@ impl Evidence {
             }
             history.available_since =
                 available.contains(node).then(|| history.available_since.unwrap_or(now));
-            if demoted.contains(node) {
+            if demoted.contains(node) && !leaving.contains(node) {
                 let memory = self.pause.times(MEMORY * history.pauses());
-                let earlier_count =
-                    if now.since(history.demoted_at) < memory { history.demotion_count } else { 0 };
+                let was_away =
+                    history.available_since.is_none_or(|since| since > history.placed_at);
+                let has_relapsed = match was_away {
+                    true => now.since(history.placed_at) < self.harm,
+                    false => now.since(history.demoted_at) < memory,
+                };
+                let earlier_count = if has_relapsed { history.demotion_count } else { 0 };
                 history.demotion_count = MAX_DEMOTIONS.min(earlier_count + 1);
                 history.demoted_at = now;
+            }
+            if placed.contains(node) {
+                history.placed_at = now;
             }
         }
     }
@@ -136,58 +173,72 @@ impl Evidence {
             .collect()
     }
 
-    pub(super) fn add_conflict(
+    pub(super) fn add_failure(&mut self, failure: Failure, epoch: Epoch, now: LocalTime) {
+        let (ends, is_objection) = match failure {
+            Failure::Accused { by, node } => ((by, node), true),
+            Failure::Ended(node) => {
+                let earlier = self.conflicts.get(&(node, node));
+                ((node, node), earlier.is_some_and(|it| it.is_objection || it.epoch < epoch))
+            }
+        };
+        self.conflicts.insert(ends, Conflict { epoch, seen_at: now, is_objection, excess: None });
+    }
+
+    /// Replaces the delays that a node has reported. They replace no failure that still counts.
+    pub(super) fn set_delays(
         &mut self,
-        (accuser, accused): (NodeId, NodeId),
+        node: NodeId,
+        delays: &[Delay],
         epoch: Epoch,
         now: LocalTime,
     ) {
-        let earlier = self.conflicts.get(&(accuser, accused));
-        let has_relapsed =
-            earlier.is_some_and(|earlier| earlier.is_objection || earlier.epoch < epoch);
-        let is_objection = accuser != accused || has_relapsed;
-        self.conflicts.insert((accuser, accused), Conflict { epoch, seen_at: now, is_objection });
+        let reported = self.conflicts.range_mut((node, NodeId(0))..=(node, NodeId(u8::MAX)));
+        for (_, conflict) in reported.filter(|(_, conflict)| conflict.excess.is_some()) {
+            conflict.is_objection = false;
+        }
+        for &Delay { ends, excess } in delays {
+            if self.conflicts.get(&ends).is_none_or(|known| !known.is_objection) {
+                let delay =
+                    Conflict { epoch, seen_at: now, is_objection: true, excess: Some(excess) };
+                self.conflicts.insert(ends, delay);
+            }
+        }
     }
 
-    /// Returns the objections, strongest first: the conflicts from the newest to the oldest, and then the slow nodes. A job with a
-    /// slow node still makes progress.
-    pub(super) fn objections(
-        &self,
-        slow_nodes: &[NodeId],
-        rules: &impl ManagerRules,
-    ) -> Vec<Objection> {
-        let mut conflicts = Vec::from_iter(self.conflicts.iter().filter(|(_, it)| it.is_objection));
+    /// Returns the delays that the steps of the job have shown.
+    pub(super) fn delays(&self) -> impl Iterator<Item = Delay> + '_ {
+        let conflicts = self.conflicts.iter().filter(|(_, conflict)| conflict.is_objection);
+        conflicts
+            .filter_map(|(ends, conflict)| Some(Delay { ends: *ends, excess: conflict.excess? }))
+    }
+
+    /// Returns the objections that follow from failures, from the newest to the oldest.
+    pub(super) fn failures(&self, rules: &impl ManagerRules) -> Vec<Objection> {
+        let mut conflicts = Vec::from_iter(self.conflicts.iter());
+        conflicts.retain(|(_, conflict)| conflict.is_objection && conflict.excess.is_none());
         if !conflicts.is_empty() && rules.forgets_conflict(true) {
             conflicts.sort_by_key(|(_, conflict)| core::cmp::Reverse(conflict.seen_at));
         }
-        let pairs = conflicts.into_iter().map(|(nodes, _)| *nodes);
         let mut objections = Vec::new();
-        for (one, other) in pairs.chain(slow_nodes.iter().map(|node| (*node, *node))) {
-            objections.push(Objection::Together(one, other));
-            if one == other {
-                objections.push(Objection::Rank(one));
-            }
+        for (ends, _) in conflicts {
+            Objection::add(*ends, &mut objections);
         }
         objections
     }
 
-    pub(super) fn suspicions(
-        &self,
-        slow_nodes: &[NodeId],
-        available: NodeSet,
-    ) -> NodeMap<Suspicion> {
+    pub(super) fn suspicions(&self, delays: &[Delay], available: NodeSet) -> NodeMap<Suspicion> {
         let mut suspicions =
             NodeMap::new(self.histories.iter().count().try_into().unwrap_or(u8::MAX), |node| {
                 Suspicion {
-                    is_slow: slow_nodes.contains(&node),
-                    conflict_count: 0,
                     is_spare: !self.working.contains(node),
-                    is_unmeasured: self.reports[node].is_none(),
-                    losses: self.reports[node].map_or(0, |health| health.losses),
-                    accusation_count: 0,
+                    is_unmeasured: self.reports[node].is_none_or(|health| health.lag.is_none()),
                     demotion_count: self.histories[node].demotion_count,
+                    ..Suspicion::default()
                 }
             });
+        for &Delay { ends: (one, other), .. } in delays {
+            suspicions[one].is_slow |= one == other;
+        }
         for &(accuser, accused) in self.conflicts.keys() {
             if available.contains(accuser) && available.contains(accused) {
                 suspicions[accuser].conflict_count += u32::from(accuser != accused);
@@ -199,49 +250,40 @@ impl Evidence {
     }
 }
 
-/// Returns the pairs of nodes in conflict. A node with a failure of its own processes is paired with itself.
+/// Returns the reasons why the current epoch cannot continue.
 ///
-/// Only accusations by the members with the least progress count. Example: node 1 waits for node 0 in step 10, so node
-/// 2 soon waits for node 1 in step 11. Node 2's accusation must not count, because node 1 is not at fault.
+/// Only accusations by the members with the least progress count. Example: node 1 has waited for node 0 in step 10, and has left
+/// the epoch. Node 2 has not heard of that, and accuses node 1 in step 11. That must not count, because node 1 is not at fault.
 ///
 /// If a node has restarted since the epoch was formed, its crash explains its conflicts. They count as one failure of
 /// its own, and not against the other nodes. The restart of a node with a rank also counts if it was too quick for an
 /// accusation.
 ///
-/// If the epoch did not run in time and no member accused another, the ranks that are not ready are at fault. If
-/// checkpoints are missing, or a member has restarted, no other rank is. Nor is any if the log has heard only from `doubted`, a leader
-/// that another one can replace.
-pub(super) fn find_conflicts(table: &Epochs, doubted: Option<NodeId>) -> Vec<(NodeId, NodeId)> {
+/// If the epoch did not run in time and no member accused another, the root has not reached the log.
+pub(super) fn find_conflicts(table: &Epochs) -> Vec<Failure> {
     let restarted =
         table.roster.members().filter(|member| table.latest_life(member.node) != Some(*member));
     let restarted: NodeSet = restarted.map(|member| member.node).collect();
-    if table.blames.is_empty() && !table.runs {
-        if !restarted.is_empty() {
-            return restarted.iter().map(|node| (node, node)).collect();
-        }
-        if doubted.is_some()
-            && table.ready.keys().all(|rank| table.roster.node_of(*rank) == doubted)
-        {
-            return Vec::new();
-        }
-        let ranks = Rank::all(table.roster.ranks.len());
-        let slow_ranks =
-            ranks.filter(|rank| table.lacks.is_empty() && !table.ready.contains_key(rank));
-        let slow_nodes = slow_ranks.filter_map(|rank| table.roster.node_of(rank));
-        return slow_nodes.map(|node| (node, node)).collect();
+    let mut ended = restarted;
+    if table.runs || !table.blames.is_empty() {
+        ended = restarted.intersection(table.roster.working_nodes());
+    } else if restarted.is_empty() && table.lacks.is_empty() {
+        ended = table.roster.node_of(Rank(0)).into_iter().collect();
     }
-    let accusations = &table.blames;
-    let least_progress = accusations.values().map(|accusation| accusation.progress).min();
-    let relevant =
-        accusations.iter().filter(|(_, accusation)| Some(accusation.progress) == least_progress);
-    let conflicts = relevant.flat_map(|(accuser, Accusation { on: accused, .. })| {
-        let itself = if accused.is_empty() { Some(*accuser) } else { None };
-        accused.iter().chain(itself).map(|node| (*accuser, node))
-    });
-    let (explained, mut conflicts): (Vec<_>, Vec<_>) =
-        conflicts.partition(|(one, other)| restarted.contains(*one) || restarted.contains(*other));
-    let involved: NodeSet = explained.into_iter().flat_map(|(one, other)| [one, other]).collect();
-    let failed = involved.union(table.roster.working_nodes()).intersection(restarted);
-    conflicts.extend(failed.iter().map(|node| (node, node)));
-    conflicts
+    let mut failures = Vec::new();
+    let least_progress = table.blames.values().map(|accusation| accusation.progress).min();
+    for (&by, &Accusation { progress, on }) in &table.blames {
+        if Some(progress) != least_progress {
+            continue;
+        }
+        if on.is_empty() || restarted.contains(by) {
+            ended.insert(by);
+        }
+        ended = ended.union(on.intersection(restarted));
+        for node in on.difference(restarted).iter().filter(|_| !restarted.contains(by)) {
+            failures.push(Failure::Accused { by, node });
+        }
+    }
+    failures.extend(ended.iter().map(Failure::Ended));
+    failures
 }

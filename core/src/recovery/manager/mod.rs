@@ -1,9 +1,9 @@
 //! The fault management service of a node.
 //!
-//! The service watches the heartbeats of the other services. If a node with a rank becomes silent, or this
+//! The service watches the heartbeats of some other services (`heartbeats`). If a node with a rank becomes silent, or this
 //! node's own proxy, library or program fails, the service leaves the epoch: it idles the program and ends the others.
-//! It accuses the node in the log, and informs all other services. These also leave the epoch, and repeat the
-//! accusation in case the first service crashes.
+//! It accuses the node in the log, and informs its watchers. Each service that hears of the fault leaves the epoch and passes the
+//! news on, and a keeper passes it to all nodes. They repeat the accusation in case the first service crashes.
 //!
 //! The service that directs the recovery then forms the next epoch (`coordinator`). The service of each member ends the
 //! old proxy, writes the roster to disk, and launches a new proxy.
@@ -11,6 +11,8 @@
 //! After a restart, the service knows no epoch. It ends any remaining proxy as soon as it learns of the current
 //! epoch. If the disk lost the number of the node's start, the service halts: it could mistake itself for an
 //! earlier life with a rank. It can be started again once the disk is readable.
+//!
+//! A service that is asked to stop stays until the job is saved, or does not need its node.
 //!
 //! The service repeats its requests to the log until they take effect (`requests`). In a slow cluster, it waits
 //! longer before it accuses a node (`timeouts`).
@@ -21,6 +23,8 @@ mod coordinator;
 mod director;
 mod evidence;
 mod health;
+mod heartbeats;
+mod improvement;
 mod requests;
 mod timeouts;
 
@@ -29,24 +33,24 @@ use self::director::Director;
 pub(super) use self::director::outer_volume;
 use self::evidence::Evidence;
 use self::health::SelfCheck;
+use self::heartbeats::Peer;
 use self::timeouts::Timeouts;
-use super::echo::Echo;
-use super::epochs::{Accusation, Command, Epochs};
+use super::epochs::{Accusation, Command, Epochs, Saving};
 use super::id::{Epoch, NodeLife};
-use super::message::{Call, Heartbeat, Message, Notice, Record, Reply, Report, Ticket, Timer};
+use super::message::{Call, Message, Notice, Record, Reply, Report, Ticket, Timer};
 use super::rules::Rules;
+use super::shared::Shared;
 use super::{
     Config, Cx, FIRST_ROSTER_SLOT, LIBRARY, Log, MANAGER, PROGRAM, PROXY, PeriodicTimer, Recovery,
-    SERVICE_VOLUME, is_stalled, notify, send,
+    SERVICE_VOLUME, notify, send,
 };
 use crate::consensus::Consensus;
 use crate::paxos::Paxos;
-use crate::starts::{StartCounter, StartNumber};
+use crate::starts::StartCounter;
 use crate::{
     Deadline, DiskImage, DiskOutcome, DiskPlace, Input, Layered, Layers, Life, LocalTime, Machine,
-    NodeId, NodeMap, NodePart, NodeSet, Span, Volume, Window,
+    NodeId, NodeMap, NodePart, NodeSet, Span, Window,
 };
-use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use core::fmt;
 
@@ -60,10 +64,13 @@ pub(super) struct Manager {
     /// The election of the director, if the recovery follows a role and this node can direct it.
     director: Option<Director>,
     /// The newest table of epochs that this node knows.
-    pub(super) table: Epochs,
+    pub(super) table: Shared<Epochs>,
     /// The value of [`Epochs::changes`] when this service last acted on the table.
     handled_changes: u64,
     pub(super) starts: StartCounter,
+    /// The nodes that get this node's heartbeats, and those whose heartbeats it gets.
+    watchers: NodeSet,
+    watched: NodeSet,
     peers: NodeMap<Peer>,
     /// The time from which a silent node must have failed. Before it, this service has not listened for long enough.
     has_listened_from: Deadline,
@@ -72,7 +79,15 @@ pub(super) struct Manager {
     timer: PeriodicTimer,
     /// The epoch that this service has entered last, as a member or not.
     epoch: Epoch,
+    /// Its members, those with a rank, and those for which this node has to wait in it.
+    members: NodeSet,
+    working: NodeSet,
+    partners: NodeSet,
     stage: Stage,
+    /// True once this service was asked to stop.
+    is_leaving: bool,
+    /// True once it has then left the job. It may still wait for the log of the roles.
+    has_left: bool,
     /// The last life of the proxy that is known to have ended.
     ended_proxy: Life,
     /// The last life of the program that is known to have ended.
@@ -81,6 +96,8 @@ pub(super) struct Manager {
     ended_library: Life,
     /// The proxy's latest report for this epoch.
     report: Report,
+    /// The time of its latest notice, or of its start.
+    proxy_heard_at: LocalTime,
     /// The accusation because of which this node left the epoch, with the accusing node.
     accusation: Option<(NodeId, Accusation)>,
     /// The number of consecutive requests to the log after which something was still missing. They choose different
@@ -101,18 +118,6 @@ pub(super) struct Manager {
     checked_at: LocalTime,
 }
 
-/// The latest information about another service.
-#[derive(Clone, Copy, Debug, Default)]
-struct Peer {
-    /// The time from which the node counts as dead.
-    dead_from: Deadline,
-    heard_at: LocalTime,
-    start: StartNumber,
-    hears: NodeSet,
-    /// The number of changes to the table that it knows.
-    changes: u64,
-}
-
 /// The service's progress in the current epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
@@ -124,6 +129,8 @@ enum Stage {
         library: bool,
     },
     WritingRoster,
+    /// The processes need their time to start.
+    Starting,
     /// The proxy was started. Contains its life, once the proxy has reported it.
     Launched(Option<Life>),
 }
@@ -158,26 +165,34 @@ impl Manager {
             log,
             backlog: VecDeque::new(),
             director,
-            table: Epochs::default(),
+            table: Shared::new(Epochs::default()),
             handled_changes: 0,
             starts,
+            watchers: config.settings().watchers_of(config.me()),
+            watched: config.rules.watched_nodes(config.settings(), config.me()),
             peers: NodeMap::new(config.settings().nodes, |_| Peer::default()),
             has_listened_from: Deadline::after(now, config.settings().suspect),
             leader: None,
             timer: PeriodicTimer::arm(config, now, cx),
             epoch: Epoch::default(),
+            members: NodeSet::EMPTY,
+            working: NodeSet::EMPTY,
+            partners: NodeSet::EMPTY,
             stage: Stage::NotMember,
+            is_leaving: false,
+            has_left: false,
             ended_proxy: Life(0),
             ended_program: Life(0),
             ended_library: Life(0),
             report: Report::default(),
+            proxy_heard_at: now,
             accusation: None,
             failed_request_count: 0,
             stuck: (0, 0),
             misses_heartbeats_since: None,
             misses_requests_since: None,
             coordinator: Coordinator::default(),
-            evidence: Evidence::new(config.settings().nodes, config.settings().recovery),
+            evidence: Evidence::new(config.settings()),
             self_check: SelfCheck::default(),
             timeouts: Timeouts::new(config.settings().nodes, now),
             checked_at: now,
@@ -207,6 +222,33 @@ impl Manager {
             },
         }
         self.apply_table(config, cx);
+        if self.is_leaving {
+            self.stop_if_possible(config, cx);
+        }
+    }
+
+    pub(super) fn on_stop_request<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
+        self.is_leaving = true;
+        self.send_heartbeats(cx);
+        self.stop_if_possible(config, cx);
+    }
+
+    /// Ends all processes of this node, unless the job would then lose an epoch or steps.
+    ///
+    /// A worker that can be replaced waits for the next epoch, which may need its checkpoints. Any other one goes once the job is saved.
+    fn stop_if_possible<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
+        let may_go = !self.has_rank(config)
+            || (self.table.saving == Saving::Done && !self.can_replace_worker(config));
+        if self.has_left || (self.stage != Stage::NotMember && !(self.table.runs && may_go)) {
+            return;
+        }
+        self.has_left = true;
+        self.leave_epoch(config, cx);
+        cx.kill(PROGRAM);
+        if let (Some(log), Some(config)) = (&mut self.log, config.log()) {
+            cx.layer(|cx| log.hand_over(config, cx));
+        }
+        self.halt_without_roles(config, cx);
     }
 
     /// Handles an input that is not for the log.
@@ -224,7 +266,7 @@ impl Manager {
                 self.on_notice(config, &notice, cx);
             }
             Input::Exited { part, life } => self.on_exit(config, part, life, cx),
-            Input::Timer(Layers::Upper(Timer::Work)) => self.self_check.end_test(cx.now()),
+            Input::Timer(Layers::Upper(Timer::Start)) => self.launch(config, cx),
             Input::Timer(_) => self.on_timer(config, cx),
             Input::Disk { ticket: Layers::Upper(ticket), outcome: DiskOutcome::Synced } => {
                 self.on_synced(config, ticket, cx);
@@ -251,6 +293,10 @@ impl Manager {
         self.table.latest_life(node) == Some(NodeLife { node, start: self.starts.current })
     }
 
+    const fn has_rank<R>(&self, config: &Config<R>) -> bool {
+        self.working.contains(config.me())
+    }
+
     fn leads_log(&self) -> bool {
         self.log.as_ref().is_some_and(|log| log.leading_ballot().is_some())
     }
@@ -263,16 +309,12 @@ impl Manager {
         cx: &mut Cx<'_, R>,
     ) {
         match message {
-            Message::Beat(heartbeat) => match Echo::of(&heartbeat) {
-                Some(echo) => self.on_echo(config, from, echo, cx),
-                None => self.on_heartbeat(config, from, heartbeat, cx),
-            },
+            Message::Beat(heartbeat) => self.on_heartbeat(config, from, heartbeat, cx),
+            Message::Echo(echo) => self.on_echo(config, from, echo, cx),
             Message::Order { command, passed_on: is_forwarded } => {
                 match command {
                     Command::Accuse { epoch, by, blame: accusation } if epoch == self.epoch => {
-                        self.leave_epoch(config, cx);
-                        // The accusing node may crash before the log has its accusation.
-                        self.accusation.get_or_insert((by, accusation));
+                        self.on_accusation(config, by, accusation, cx);
                     }
                     Command::Accuse { epoch, .. } if epoch < self.epoch => {
                         cx.probe("recovery/stale-accusation");
@@ -286,103 +328,15 @@ impl Manager {
                     send(leader, MANAGER, Message::Order { command, passed_on: true }, cx);
                 }
             }
-            Message::Table(table) if table.changes > self.table.changes => {
-                self.table = *table;
+            Message::Table { table, .. } if table.current() < self.epoch => {
+                cx.probe("recovery/stale-table");
             }
-            Message::Table(table) if table.current() < self.epoch => {
-                cx.probe("recovery/stale-table")
+            Message::Table { table, leads } if table.changes >= self.table.changes => {
+                self.table = table;
+                self.on_claim_to_lead(from, leads);
             }
             // The other messages are for proxies.
             _ => {}
-        }
-    }
-
-    fn on_heartbeat<R: Rules>(
-        &mut self,
-        config: &Config<R>,
-        from: NodeId,
-        heartbeat: Heartbeat,
-        cx: &mut Cx<'_, R>,
-    ) {
-        let now = cx.now();
-        let Heartbeat { start, hears, changes, .. } = heartbeat;
-        let gap = now.since(self.peers[from].heard_at);
-        let settings = config.settings();
-        let all = NodeSet::first(settings.nodes);
-        if start == self.peers[from].start {
-            let is_outage = gap >= self.timeouts.longest_gap(settings, from);
-            for node in config.rules.nodes_with_gap(from, is_outage, all).iter() {
-                self.timeouts.on_heartbeat(settings, node, gap);
-            }
-        } else if start > self.peers[from].start {
-            self.timeouts.forget_lags(from, now);
-            self.evidence.reports[from] = None;
-            self.self_check.forget_link(from);
-            if config.rules.resets_timeouts() {
-                self.timeouts = Timeouts::new(settings.nodes, now);
-                self.timeouts.reset_in = self.table.current();
-            }
-        }
-        let dead_from = Deadline::after(now, self.timeouts.suspect(settings, from));
-        self.peers[from] = Peer { dead_from, heard_at: now, start, hears, changes };
-        if heartbeat.leads {
-            self.leader = Some(from);
-        } else if self.leader == Some(from) {
-            self.leader = None;
-        }
-        // A node with a log sends the table even if it does not lead the log, because the leader and that node may not
-        // hear each other. As long as they do not, nodes without a log send the table, too.
-        let reaches_leader = self.leader.is_some_and(|leader| {
-            self.peers[leader].hears.contains(from) && heartbeat.hears.contains(leader)
-        });
-        let must_send = self.log.is_some() || !reaches_leader;
-        if must_send && heartbeat.changes < self.table.changes {
-            send(from, MANAGER, Message::Table(Box::new(self.table.clone())), cx);
-        }
-    }
-
-    fn on_echo<R: Rules>(
-        &mut self,
-        config: &Config<R>,
-        from: NodeId,
-        echo: Echo,
-        cx: &mut Cx<'_, R>,
-    ) {
-        let now = cx.now();
-        match echo {
-            Echo::Request { sent_at, health } => {
-                send(from, MANAGER, self.timeouts.reply(sent_at, now).to_message(), cx);
-                self.evidence.reports[from] = health;
-            }
-            Echo::Reply { own_delay, .. } if from == config.me() => {
-                self.timeouts.on_slow_step(config.settings(), own_delay, now);
-            }
-            Echo::Reply { sent_at, own_delay } => {
-                if self.timeouts.on_reply(from, sent_at, own_delay, now) {
-                    self.self_check.on_reply(config.settings(), from, sent_at, now);
-                }
-            }
-        }
-    }
-
-    /// Measures the links to these nodes, the disk, and the speed of computing.
-    fn measure<R: Rules>(&mut self, config: &Config<R>, nodes: NodeSet, cx: &mut Cx<'_, R>) {
-        let now = cx.now();
-        let heard = self.heard_nodes(now);
-        let log_timeout = self.recovery_time(config, now).mul_div_floor(1, 2);
-        let disk_lag = self.timeouts.disk_lag(config.settings(), now);
-        let health = self.self_check.end_period(config, heard, (disk_lag, log_timeout), now);
-        self.evidence.reports[config.me()] = health;
-        let nodes = nodes.union(self.self_check.peers);
-        for node in nodes.iter().filter(|node| *node != config.me()) {
-            send(node, MANAGER, Echo::Request { sent_at: now, health }.to_message(), cx);
-        }
-        if self.self_check.begin_test(now) {
-            cx.arm(Layers::Upper(Timer::Work), Window::exactly(config.settings().beat));
-        }
-        if self.timeouts.begin_sync(now) {
-            // The released enum of tickets can gain no variant, so this sync has a ticket that otherwise only proxies use.
-            cx.sync(Volume::Local(SERVICE_VOLUME), Layers::Upper(Ticket::Found));
         }
     }
 
@@ -391,9 +345,10 @@ impl Manager {
             (Notice::Hello(life), Stage::Launched(known_life)) if *life > self.ended_proxy => {
                 // A restarted proxy has forgotten this epoch.
                 if known_life.is_some_and(|known| known != *life) {
-                    return self.on_own_failure(config, cx);
+                    return self.on_own_failure(config, Accusation::default(), cx);
                 }
                 self.stage = Stage::Launched(Some(*life));
+                self.proxy_heard_at = cx.now();
                 notify(PROXY, Notice::Launch { life: *life, epoch: self.epoch }, cx);
             }
             (Notice::Report(report), Stage::Launched(_)) if report.epoch == self.epoch => {
@@ -405,12 +360,14 @@ impl Manager {
                 let is_new = self.report != report;
                 self.report = report;
                 let now = cx.now();
+                self.proxy_heard_at = now;
+                self.partners = self.partners.union(report.blame.unwrap_or_default().on);
                 let extra_wait =
                     report.blame.map_or(Span::ZERO, |_| self.extra_wait_at(config, now));
                 let must_accuse =
                     self.timeouts.must_accuse(report.blame.is_some(), extra_wait, now);
                 match report.blame {
-                    Some(accusation) if must_accuse => self.accuse(config, accusation, cx),
+                    Some(accusation) if must_accuse => self.on_own_failure(config, accusation, cx),
                     _ if is_new => self.request_missing_commands(config, cx),
                     _ => {}
                 }
@@ -450,17 +407,16 @@ impl Manager {
                 }
             }
             Stage::Launched(proxy_life) => {
-                let has_rank = self.table.roster.rank_of(config.me()).is_some();
                 let has_failed = match part {
                     PROXY => proxy_life == Some(life),
                     LIBRARY => is_new && config.rules.watches_library(),
-                    _ => has_rank && is_new,
+                    _ => self.has_rank(config) && is_new,
                 };
                 if has_failed {
-                    self.on_own_failure(config, cx);
+                    self.on_own_failure(config, Accusation::default(), cx);
                 }
             }
-            Stage::NotMember | Stage::WritingRoster => {}
+            Stage::NotMember | Stage::WritingRoster | Stage::Starting => {}
         }
     }
 
@@ -478,112 +434,99 @@ impl Manager {
                 self.request_missing_commands(config, cx);
             }
             Ticket::Roster(epoch) if epoch == self.epoch && self.stage == Stage::WritingRoster => {
-                self.stage = Stage::Launched(None);
-                if config.has_library_process() {
-                    cx.spawn(LIBRARY);
-                }
-                cx.spawn(PROXY);
-                if self.table.roster.rank_of(config.me()).is_some() {
-                    cx.spawn(PROGRAM);
+                self.stage = Stage::Starting;
+                match config.settings().starting {
+                    Span::ZERO => self.launch(config, cx),
+                    time => cx.arm(Layers::Upper(Timer::Start), Window::exactly(time)),
                 }
             }
             Ticket::Roster(epoch) if epoch < self.epoch => cx.probe("recovery/stale-roster-sync"),
-            Ticket::Found => self.timeouts.end_sync(config.settings(), cx.now()),
+            Ticket::DiskTest => self.timeouts.end_sync(config.settings(), cx.now()),
             _ => {}
+        }
+    }
+
+    fn launch<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
+        if self.stage != Stage::Starting {
+            return;
+        }
+        self.stage = Stage::Launched(None);
+        self.proxy_heard_at = cx.now();
+        if config.has_library_process() {
+            cx.spawn(LIBRARY);
+        }
+        cx.spawn(PROXY);
+        if self.has_rank(config) {
+            cx.spawn(PROGRAM);
         }
     }
 
     fn on_timer<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
         let now = cx.now();
         if self.timer.is_overdue(now) && config.rules.forgives_after_pause() {
-            // While this process was paused, it could not hear the other nodes.
-            for (node, peer) in self.peers.iter_mut() {
-                peer.dead_from =
-                    Deadline::after(now, self.timeouts.suspect(config.settings(), node));
-            }
-            // A node must not hear itself, or in a full cluster its heartbeat would look like an echo.
-            self.peers[config.me()] = Peer::default();
-            self.timeouts.on_resumed(now);
+            self.forgive_silence(config, now);
         } else {
             self.accuse_silent_members(config, now, cx);
         }
+        // The neighbours rely on this node to report its own waits.
+        if matches!(self.stage, Stage::Launched(_))
+            && now.since(self.proxy_heard_at)
+                > config.settings().patience + self.extra_wait_at(config, now)
+        {
+            self.on_own_failure(config, Accusation::default(), cx);
+        }
         self.timer = PeriodicTimer::arm(config, now, cx);
         self.checked_at = now;
-        let saved_in = self.table.stable.state.epoch.max(self.timeouts.reset_in);
-        let is_stalled = is_stalled(self.table.current(), saved_in);
-        let asked =
-            self.timeouts.end_beat(config.settings(), self.needed_nodes(config), is_stalled, now);
-        if !asked.is_empty() {
-            self.measure(config, asked, cx);
-        }
+        self.measure(config, cx);
         self.request_missing_commands(config, cx);
-        self.form_epoch_if_needed(config, now, cx);
-        self.step_aside_if_stuck(config, now, cx);
-        self.resign_if_deaf(config, now, cx);
-        self.leave_further_roles(config, now, cx);
-        self.announce_run(config, cx);
-        let heartbeat = Heartbeat {
-            start: self.starts.current,
-            changes: self.table.changes,
-            leads: self.leads_log(),
-            hears: self.heard_nodes(now),
-        };
-        for node in config.others() {
-            send(node, MANAGER, Message::Beat(heartbeat), cx);
+        if self.log.is_some() {
+            self.form_epoch_if_needed(config, now, cx);
+            self.step_aside_if_stuck(config, now, cx);
+            self.resign_if_deaf(config, now, cx);
+            self.leave_further_roles(config, now, cx);
         }
+        self.announce_run(config, cx);
+        self.send_heartbeats(cx);
     }
 
-    /// Returns the other nodes from which this one has recently received heartbeats.
-    fn heard_nodes(&self, now: LocalTime) -> NodeSet {
-        let heard_peers = self.peers.iter().filter(|(_, peer)| !peer.dead_from.is_passed(now));
-        heard_peers.map(|(node, _)| node).collect()
-    }
-
-    /// Accuses members that have become silent. Only nodes with a rank do this. Until the epoch runs, they also
-    /// watch the spares, because they need the spares' inventories.
-    fn accuse_silent_members<R: Rules>(
+    /// Handles the end of a process of this node, or of a wait. A running epoch does not need its spares.
+    fn on_own_failure<R: Rules>(
         &mut self,
         config: &Config<R>,
-        now: LocalTime,
+        accusation: Accusation,
         cx: &mut Cx<'_, R>,
     ) {
-        let roster = &self.table.roster;
-        let has_listened = self.has_listened_from.is_passed(now);
-        if self.stage == Stage::NotMember || roster.rank_of(config.me()).is_none() || !has_listened
-        {
-            return;
-        }
-        let watches_spares = config.rules.watches_spares(self.table.runs);
-        let mut needed_nodes = if watches_spares { roster.nodes() } else { roster.working_nodes() };
-        needed_nodes.remove(config.me());
-        let silent_nodes = needed_nodes.difference(self.heard_nodes(now));
-        if !silent_nodes.is_empty() {
-            self.accuse(config, Accusation { progress: 0, on: silent_nodes }, cx);
-        }
-    }
-
-    /// Handles a failure of this node's own processes. A running epoch does not need its spares.
-    fn on_own_failure<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
-        if self.table.runs && self.table.roster.rank_of(config.me()).is_none() {
+        if self.table.runs && !self.has_rank(config) {
             self.leave_epoch(config, cx);
         } else {
-            self.accuse(config, Accusation::default(), cx);
+            self.accuse(config, accusation, cx);
         }
     }
 
     /// Leaves the epoch and tells the other nodes the reason.
     fn accuse<R: Rules>(&mut self, config: &Config<R>, accusation: Accusation, cx: &mut Cx<'_, R>) {
+        self.on_accusation(config, config.me(), accusation, cx);
+        self.request_missing_commands(config, cx);
+    }
+
+    /// Leaves the epoch, and passes its first accusation on. The accusing node may crash before the log has it.
+    fn on_accusation<R: Rules>(
+        &mut self,
+        config: &Config<R>,
+        by: NodeId,
+        blame: Accusation,
+        cx: &mut Cx<'_, R>,
+    ) {
         self.leave_epoch(config, cx);
         if self.accusation.is_some() {
             return;
         }
-        self.accusation = Some((config.me(), accusation));
-        let command = Command::Accuse { epoch: self.epoch, by: config.me(), blame: accusation };
-        for node in config.others() {
-            let command = command.clone();
+        self.accusation = Some((by, blame));
+        let listeners = if self.log.is_some() { self.watched } else { self.watchers };
+        for node in listeners.iter().filter(|node| *node != by) {
+            let command = Command::Accuse { epoch: self.epoch, by, blame };
             send(node, MANAGER, Message::Order { command, passed_on: true }, cx);
         }
-        self.request_missing_commands(config, cx);
     }
 
     /// Idles the program and ends the proxy and its library, if this node is a member of the current epoch.
@@ -600,7 +543,15 @@ impl Manager {
         if let Some(log) = &self.log
             && log.app().changes > self.table.changes
         {
-            self.table = config.rules.table_of_log(log.app());
+            let phase = |table: &Epochs| (table.current(), table.runs, table.saving);
+            let earlier_phase = phase(&self.table);
+            self.table = Shared::new(config.rules.table_of_log(log.app()));
+            // The job waits for such a change. The others get to the nodes after their next heartbeats.
+            if self.leads_log() && phase(&self.table) != earlier_phase {
+                for node in self.watched.iter() {
+                    self.send_table(node, cx);
+                }
+            }
         }
         if self.table.changes == self.handled_changes {
             return;
@@ -624,6 +575,10 @@ impl Manager {
         let previous = Epoch(self.table.current().0 - 1);
         self.timeouts.end_epoch();
         self.epoch = self.table.current();
+        let roster = &self.table.roster;
+        self.members = roster.nodes();
+        self.working = roster.working_nodes();
+        self.partners = roster.partners_of(config.me(), config.settings().fanout);
         self.report = Report::default();
         self.accusation = None;
         self.failed_request_count = 0;
@@ -631,17 +586,17 @@ impl Manager {
         end_communication(config, cx);
         let ending = Stage::Ending { proxy: true, library: config.has_library_process() };
         let own_life = self.own_life(config);
-        let is_member = self.table.roster.members().any(|member| member == own_life);
+        let is_member =
+            !self.has_left && self.table.roster.members().any(|member| member == own_life);
         self.stage = if is_member { ending } else { Stage::NotMember };
     }
 
     /// Returns the nodes whose lag can delay the current epoch. Until it runs, it needs its spares and the log too.
     fn needed_nodes<R>(&self, config: &Config<R>) -> NodeSet {
-        let roster = &self.table.roster;
         if self.table.runs {
-            roster.working_nodes()
+            self.working
         } else {
-            roster.nodes().union(NodeSet::first(config.settings().keepers))
+            self.members.union(NodeSet::first(config.settings().keepers))
         }
     }
 
@@ -675,9 +630,10 @@ impl Manager {
 
     /// Tells the proxy that the epoch runs, and which checkpoints are still needed.
     fn announce_run<R: Rules>(&self, config: &Config<R>, cx: &mut Cx<'_, R>) {
-        if config.rules.may_run(&self.table) && matches!(self.stage, Stage::Launched(_)) {
+        if self.table.runs && matches!(self.stage, Stage::Launched(_)) {
             let needed_from = config.rules.needed_from(&self.table.stable);
-            notify(PROXY, Notice::Run { epoch: self.epoch, needed_from }, cx);
+            let must_save = self.table.saving != Saving::NotAsked;
+            notify(PROXY, Notice::Run { epoch: self.epoch, needed_from, must_save }, cx);
         }
     }
 }

@@ -19,7 +19,8 @@ impl Manager {
         let table = &self.table;
         let epoch = self.epoch;
         let own_life = self.own_life(config);
-        let Report { ready, stable, digest, lacks: awaited_nodes, .. } = self.report;
+        let Report { ready, are_all_ready, stable, is_last, digest, lacks: awaited_nodes, .. } =
+            self.report;
         // Until the log has the stable state, the job may still return to an earlier one.
         let may_publish = |result: &JobResult| {
             let last_step = result.task * config.settings().task;
@@ -29,11 +30,7 @@ impl Manager {
         let latest_life = table.latest_life(own_life.node);
         let must_join =
             self.starts.durable && latest_life.is_none_or(|latest| latest.start < own_life.start);
-        let ready = ready.into_iter().flat_map(|state| {
-            let ranks = table.roster.ranks_of(own_life.node);
-            let missing = ranks.filter(move |rank| table.ready.get(rank) != Some(&state));
-            missing.map(move |rank| Command::Ready { epoch, rank, state })
-        });
+        let ready = ready.filter(|_| are_all_ready && !table.runs);
         let stable = stable.filter(|state| table.runs && state.step > table.stable.state.step);
         let digest = digest.filter(|digest| table.runs && digest.task > table.digest.task);
         let accusation = self.accusation.filter(|(by, _)| !table.blames.contains_key(by));
@@ -42,23 +39,25 @@ impl Manager {
             must_join.then_some(Command::Join(own_life)),
             accusation.map(|(by, accusation)| Command::Accuse { epoch, by, blame: accusation }),
             awaited_nodes.map(|nodes| Command::Lack { epoch, nodes }),
-            stable.map(|state| Command::Stable { epoch, state }),
+            stable.map(|state| Command::Stable { epoch, state, is_last }),
             digest.map(|digest| Command::Done { epoch, digest }),
+            ready.map(|state| Command::Ready { epoch, state }),
         ];
-        commands.into_iter().flatten().chain(ready).collect()
+        commands.into_iter().flatten().collect()
     }
 
     /// Returns the node that is to pass on a request to the log's leader, or the leader itself. A leader that this node
-    /// hears may still not receive its messages, so every second request goes through another node.
+    /// hears may still not receive its messages, so every second request goes through another keeper.
     pub(super) fn next_recipient<R: Rules>(
         &self,
         config: &Config<R>,
         failed_request_count: u8,
     ) -> NodeId {
-        let other_node = NodeId(failed_request_count / 2 % config.settings().nodes);
+        let keeper_count = config.settings().keepers;
         match self.leader {
             Some(leader) if failed_request_count.is_multiple_of(2) => leader,
-            _ => other_node,
+            Some(_) => NodeId(failed_request_count / 2 % keeper_count),
+            None => NodeId(failed_request_count % keeper_count),
         }
     }
 
@@ -96,7 +95,7 @@ impl Manager {
         let leads = self.leads_log() && keepers.len() > 2;
         let misses_heartbeats = leads && !heard.intersection(keepers).is_majority_of(keepers);
         let is_ignored = |node| self.evidence.reports[node].is_some_and(|health| health.is_ignored);
-        let misses_requests = self.table.roster.working_nodes().iter().any(is_ignored);
+        let misses_requests = self.working.iter().any(is_ignored);
         self.misses_heartbeats_since =
             misses_heartbeats.then(|| self.misses_heartbeats_since.unwrap_or(now));
         // Each new epoch gives the nodes new requests, so they are not ignored all the time.
@@ -143,8 +142,10 @@ impl Manager {
         command: Command,
         cx: &mut Cx<'_, R>,
     ) {
-        // Nodes repeat their commands in each beat. The repetitions would make a slow log even slower.
-        if self.log.as_ref().is_some_and(|log| log.is_slow() && log.is_in_progress(&command)) {
+        // Nodes repeat their commands in each beat, and all of them pass an accusation on.
+        let is_known = matches!(command, Command::Accuse { epoch, by, .. }
+            if epoch == self.table.current() && self.table.blames.contains_key(&by));
+        if is_known || self.log.as_ref().is_some_and(|log| log.is_in_progress(&command)) {
             return;
         }
         match self.backlog.iter_mut().find(|waiting| have_same_subject(waiting, &command)) {
@@ -174,7 +175,6 @@ impl Manager {
 fn have_same_subject(one: &Command, other: &Command) -> bool {
     match (one, other) {
         (Command::Join(one), Command::Join(other)) => one.node == other.node,
-        (Command::Ready { rank: one, .. }, Command::Ready { rank: other, .. }) => one == other,
         (Command::Accuse { by: one, .. }, Command::Accuse { by: other, .. }) => one == other,
         _ => discriminant(one) == discriminant(other),
     }

@@ -2,7 +2,7 @@
 //!
 //! **Waits.** A proxy reports the nodes for which it has waited too long, and an epoch must run in time. The failure of an epoch
 //! ends these waits, so they cannot show whether a node was slow or stuck. So the services measure the *lag* of the first
-//! nodes, and after two epochs without progress that of all: the round trip of an [`Echo`], and the time that the other node's disk
+//! nodes, and after two epochs without progress also that of their partners: the round trip of an [`Echo`], and the time that the other node's disk
 //! and program need. Waits
 //! then grow by a multiple of the highest lag among the needed nodes. A stuck node has no lag, and is accused as early as ever. A
 //! lag is forgotten within 32 beats after the last late answer.
@@ -11,7 +11,6 @@
 //! them. If a heartbeat arrives shortly before or after its timeout, that timeout grows to twice the gap. It shrinks again within
 //! 256 beats. A gap of twice the configured timeout was an outage, unless the peer's lag explains it.
 
-use super::health::probed_nodes;
 use crate::recent_peak::RecentPeak;
 use crate::recovery::echo::Echo;
 use crate::recovery::{Epoch, Settings};
@@ -19,7 +18,7 @@ use crate::{Deadline, LocalTime, NodeId, NodeMap, NodeSet, Span};
 use core::mem::{replace, take};
 
 /// The beats from one request for echoes to the next. More requests would add to the load of busy nodes.
-pub(super) const BEATS_PER_ECHO: u64 = 4;
+const BEATS_PER_ECHO: u64 = 4;
 
 /// A wait for a node includes up to two of its steps, two syncs and three messages.
 const LAGS_PER_WAIT: u64 = 3;
@@ -30,6 +29,8 @@ const LAGS_PER_RECOVERY: u64 = 12;
 #[derive(Debug)]
 pub(super) struct Timeouts {
     peers: NodeMap<Peer>,
+    /// The peers with any measurement. A node has few partners, and must not visit all others in each beat.
+    measured: NodeSet,
     beat_count: u64,
     /// Replies to earlier requests do not count. They were meant for an earlier life, or have waited during a pause.
     listens_since: LocalTime,
@@ -90,6 +91,7 @@ impl Timeouts {
     pub(super) fn new(node_count: u8, now: LocalTime) -> Self {
         Self {
             peers: NodeMap::new(node_count, |_| Peer::default()),
+            measured: NodeSet::EMPTY,
             beat_count: 0,
             listens_since: now,
             disk: Disk::default(),
@@ -115,6 +117,7 @@ impl Timeouts {
     /// Records the time between two heartbeats of one start of a node.
     pub(super) fn on_heartbeat(&mut self, settings: &Settings, node: NodeId, gap: Span) {
         if gap > settings.suspect.mul_div_floor(3, 4) {
+            self.measured.insert(node);
             let peer = &mut self.peers[node];
             peer.longest_gap_of_beat = peer.longest_gap_of_beat.max(gap);
         }
@@ -131,7 +134,10 @@ impl Timeouts {
     }
 
     fn highest_lag(&self, nodes: NodeSet, now: LocalTime) -> Span {
-        let lags = nodes.iter().map(|node| Span::nanos(self.peers[node].lags.get()));
+        let lags = nodes
+            .intersection(self.measured)
+            .iter()
+            .map(|node| Span::nanos(self.peers[node].lags.get()));
         lags.fold(self.own_delay(now), Span::max)
     }
 
@@ -139,30 +145,34 @@ impl Timeouts {
         self.disk.delay.get(now) + self.program_delay.get(now)
     }
 
-    /// Ends a beat. Returns the nodes from which the service must now request echoes. `is_stalled` is true if epochs fail without
-    /// progress.
+    /// Ends a beat. Returns true if the service must now request echoes.
     pub(super) fn end_beat(
         &mut self,
         settings: &Settings,
         needed: NodeSet,
-        is_stalled: bool,
         now: LocalTime,
-    ) -> NodeSet {
-        for (_, peer) in self.peers.iter_mut() {
+    ) -> bool {
+        for node in self.measured.iter() {
+            let peer = &mut self.peers[node];
             peer.gaps.add(take(&mut peer.longest_gap_of_beat).as_nanos());
         }
         self.beat_count += 1;
         if !self.beat_count.is_multiple_of(BEATS_PER_ECHO) {
-            return NodeSet::EMPTY;
+            return false;
         }
-        for (_, peer) in self.peers.iter_mut() {
+        for node in self.measured.iter() {
+            let peer = &mut self.peers[node];
             // A node that resumes gives one late answer. A slow node gives one after the other.
             let lag = peer.new_lag.take().map(|lag| lag.min(replace(&mut peer.previous_lag, lag)));
             peer.lags.add(lag.unwrap_or(Span::ZERO).as_nanos());
         }
         self.is_slow |= self.extra_wait(needed, now).times(2) > settings.patience;
-        let asks_all = is_stalled || self.is_slow || self.was_slow;
-        if asks_all { NodeSet::first(settings.nodes) } else { probed_nodes(settings) }
+        true
+    }
+
+    /// Returns true if a needed node has had a high lag since the stable state before the newest one.
+    pub(super) const fn has_seen_slowness(&self) -> bool {
+        self.is_slow || self.was_slow
     }
 
     /// Returns the reply to a request.
@@ -182,6 +192,7 @@ impl Timeouts {
         let peer = &mut self.peers[from];
         let counts = (self.listens_since.max(peer.answered_request)..=now).contains(&sent_at);
         if counts {
+            self.measured.insert(from);
             peer.answered_request = sent_at;
             peer.new_lag = Some(now.since(sent_at) + own_delay);
         }
@@ -195,13 +206,13 @@ impl Timeouts {
         }
     }
 
-    /// Returns the time that the disk adds to each step. A sync that lasts for much longer than the one before may never end.
-    pub(super) fn disk_lag(&self, settings: &Settings, now: LocalTime) -> Span {
+    /// Returns the time that the disk adds to each step, or `None` if a sync lasts for so long that it may never end.
+    pub(super) fn disk_lag(&self, settings: &Settings, now: LocalTime) -> Option<Span> {
         let waited = self.disk.sync_began_at.map_or(Span::ZERO, |began_at| now.since(began_at));
         if waited > settings.patience.max(self.disk.previous_time.times(2)) {
-            return Span::MAX;
+            return None;
         }
-        self.disk.delay.get(now).mul_div_floor(1, settings.interval)
+        Some(self.disk.delay.get(now).mul_div_floor(1, settings.interval))
     }
 
     /// Returns true if the service must now begin a sync that measures its disk.
@@ -278,8 +289,13 @@ mod tests {
         task: 1,
         work: Window::exactly(BEAT),
         saving: Span::ZERO,
+        restoring: Span::ZERO,
+        starting: Span::ZERO,
+        watchers: 3,
+        fanout: 8,
         beat: BEAT,
         suspect: BEAT.times(5),
+        silence: BEAT.times(7),
         patience: BEAT.times(7),
         recovery: BEAT.times(28),
     };
@@ -299,7 +315,7 @@ mod tests {
                 );
             }
             for _ in 0..BEATS_PER_ECHO {
-                timeouts.end_beat(&SETTINGS, NodeSet::EMPTY, true, now);
+                timeouts.end_beat(&SETTINGS, NodeSet::EMPTY, now);
             }
         }
         [SLOW, OTHER].map(|node| {

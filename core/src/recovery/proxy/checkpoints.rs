@@ -28,7 +28,7 @@ impl Proxy {
 
     /// Returns a node that has a rank's checkpoint of a state.
     pub(super) fn holder(&self, rank: Rank, state: JobState) -> Option<NodeId> {
-        let mut inventories = self.inventories.iter();
+        let mut inventories = self.collection.selection.as_ref()?.inventories.held.iter();
         inventories.find(|(_, inventory)| inventory.contains(&(rank, state))).map(|(node, _)| *node)
     }
 
@@ -56,7 +56,8 @@ impl Proxy {
             self.ranks.iter().filter_map(|rank| self.store.get(*rank, state)).collect();
         let pending = self.ranks.iter().zip(&checkpoints).map(|(rank, checkpoint)| {
             let has_copy = |node| {
-                let inventory = self.inventories.get(&node);
+                let selection = self.collection.selection.as_ref();
+                let inventory = selection.and_then(|it| it.inventories.held.get(&node));
                 inventory.is_some_and(|inventory| inventory.contains(&(*rank, state)))
             };
             let is_durable_next = !config.rules.copies_again()
@@ -66,7 +67,7 @@ impl Proxy {
         });
         self.pending_checkpoints = pending.collect();
         self.restored = checkpoints.iter().map(|checkpoint| checkpoint.work).collect();
-        self.enter_stage(config, Stage::Replicating(state), cx);
+        self.enter_stage(Stage::Replicating(state), cx);
         self.send_copies(config, cx);
         self.on_saved(config, state, cx);
     }
@@ -104,19 +105,22 @@ impl Proxy {
             return;
         }
         self.pending_checkpoints.retain(|(other, _), _| *other != state);
-        self.newest_saved = self.newest_saved.max(state);
+        if state > self.newest_saved {
+            self.saved_before = core::mem::replace(&mut self.newest_saved, state);
+        }
         if self.stage == Stage::Replicating(state) {
-            self.restore(config, cx);
+            self.restore(cx);
         } else {
             self.contribute(config, cx);
         }
     }
 
     /// Tells the program to continue from the restored data.
-    pub(super) fn restore<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
+    pub(super) fn restore<R: Rules>(&mut self, cx: &mut Cx<'_, R>) {
         let step = self.restored.first().map_or(0, |work| work.step);
         self.steps = StepProgress::starting_at(step);
-        self.enter_stage(config, Stage::Restoring, cx);
+        self.saved_before = self.newest_saved;
+        self.enter_stage(Stage::Restoring, cx);
         self.restore_program(cx);
     }
 

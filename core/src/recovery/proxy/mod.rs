@@ -1,11 +1,10 @@
 //! The communication proxy of a node. It stands between the program and the communication library (`library`), which
 //! has the connections to other nodes.
 //!
-//! The proxy reads the members of the epoch and the node's checkpoints from disk, and sends the list of checkpoints,
-//! its **inventory**, to the other members. When all inventories have arrived, each rank selects the state to return
-//! to. All ranks select the same one. If the node does not have its rank's checkpoint of that state, the proxy fetches
-//! it from another node. Then it makes the checkpoint durable on two nodes and restores the program. Once the log says
-//! that the epoch runs, the proxy hands the program's contribution to each step to the library (`steps`).
+//! The proxy reads the members of the epoch and the node's checkpoints from disk. The list of checkpoints, its **inventory**, goes
+//! to the proxy at the root of the tree, which selects the state to return to (`selection`). If the node does not have its rank's
+//! checkpoint of that state, the proxy fetches it from another node. Then it makes the checkpoint durable on two nodes and restores
+//! the program (`checkpoints`). It hands the program's contribution to each step to the library (`steps`).
 //!
 //! If the job goes on with fewer nodes, a node has several ranks. Its proxy restores all of them.
 //!
@@ -13,23 +12,28 @@
 //! service, and leads to another epoch.
 
 mod checkpoints;
+mod pace;
+mod selection;
 mod steps;
 mod store;
+mod waits;
 mod watch;
 
+use self::pace::PaceMeter;
+use self::selection::Collection;
 use self::steps::StepProgress;
 use self::store::{Store, StoredCheckpoint};
+use self::waits::Silences;
 use self::watch::LibraryWatch;
-use super::epochs::{Accusation, JobResult};
+use super::epochs::JobResult;
 use super::id::Rank;
 use super::job::{JobState, RankData};
 use super::message::{LibraryNotice, Message, Notice, Report, Ticket, Timer};
 use super::roster::Roster;
-use super::rules::{Inventory, Rules};
+use super::rules::Rules;
+use super::topology::TreePlace;
 use super::{CHECKPOINTS, Config, Cx, LIBRARY, MANAGER, PeriodicTimer, Recovery, notify};
-use crate::{
-    Deadline, DiskImage, DiskOutcome, Input, Layers, Life, LocalTime, Machine, NodeId, NodeSet,
-};
+use crate::{DiskImage, DiskOutcome, Input, Layers, Life, LocalTime, Machine, NodeId, NodeSet};
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -42,34 +46,38 @@ pub(super) struct Proxy {
     roster: Roster,
     /// The ranks of this node. A spare has none.
     ranks: Vec<Rank>,
+    /// This node's place among all members, and its children with a rank.
+    place: TreePlace,
+    working_children: NodeSet,
     library_life: Option<Life>,
     /// True once the library has connected.
     is_connected: bool,
     library_watch: LibraryWatch,
     store: Store,
-    /// The node's checkpoints when the proxy started, limited to states that the job may return to. This list never
-    /// changes, so that all ranks select the same state.
-    own_inventory: Inventory,
-    /// The checkpoints of each member that has reported them, including this node.
-    inventories: LiteMap<NodeId, Inventory>,
-    /// The members that could not read their whole disk, and may therefore have more checkpoints.
-    unreadable_nodes: NodeSet,
+    collection: Collection,
     stage: Stage,
     /// The checkpoints of this node's ranks that are not yet durable on two nodes.
     pending_checkpoints: LiteMap<(JobState, Rank), PendingCheckpoint>,
     /// The newest state of which the checkpoints of all this node's ranks are durable on two nodes.
     newest_saved: JobState,
+    /// The one before it in this epoch, or else the same.
+    saved_before: JobState,
     /// The newest state that this node does not save, because a sync failed for one of its ranks.
     newest_dropped: JobState,
     /// The data from which the program continues in this epoch, for each of its ranks.
     restored: Vec<RankData>,
     steps: StepProgress,
+    /// True once the log says that the epoch runs, and that the job must be saved for a planned change.
+    runs: bool,
+    must_save: bool,
+    pace_meter: PaceMeter,
     /// The results that no stable state contains yet, in their order.
     pending_results: VecDeque<JobResult>,
     report: Report,
     timer: PeriodicTimer,
-    /// The time after which the proxy accuses the nodes that it still waits for.
-    accuse_after: Deadline,
+    /// The beginning of the stage or the step.
+    waits_since: LocalTime,
+    silences: Silences,
 }
 
 /// The stages of a proxy, in their order.
@@ -77,8 +85,10 @@ pub(super) struct Proxy {
 enum Stage {
     /// Waiting for the service to launch the proxy, and for the records found on disk to be durable.
     Starting { is_launched: bool, is_synced: bool },
-    /// Waiting for the inventories of the other members. Spares stay in this stage.
+    /// Waiting for the inventories of the children, and for the selection.
     Collecting,
+    /// The node has no rank, and only hands its checkpoints over.
+    Spare,
     /// Checkpoints of the stable state are missing, and may still be on other nodes. Another epoch must include these.
     MissingParts,
     /// Waiting for the first rank's weights, with which the job begins.
@@ -126,25 +136,31 @@ impl Proxy {
         cx.sync(CHECKPOINTS, Layers::Upper(Ticket::Found));
         notify(MANAGER, Notice::Hello(cx.life()), cx);
         let now = cx.now();
+        let place = roster.place_of(config.me(), config.settings().fanout);
         Self {
             ranks: roster.ranks_of(config.me()).collect(),
+            place,
+            working_children: place.children.intersection(roster.working_nodes()),
             library_life: None,
             is_connected: false,
             library_watch: LibraryWatch::default(),
-            own_inventory: store.inventory(|state| config.rules.may_return(state, &roster.stable)),
             store,
-            inventories: LiteMap::new(),
-            unreadable_nodes: NodeSet::EMPTY,
+            collection: Collection::default(),
             stage: Stage::Starting { is_launched: false, is_synced: false },
             pending_checkpoints: LiteMap::new(),
             newest_saved: JobState::START,
+            saved_before: JobState::START,
             newest_dropped: JobState::START,
             restored: Vec::new(),
             steps: StepProgress::default(),
+            runs: false,
+            must_save: false,
+            pace_meter: PaceMeter::default(),
             pending_results: VecDeque::new(),
             report: Report { epoch: roster.epoch, ..Report::default() },
             timer: PeriodicTimer::arm(config, now, cx),
-            accuse_after: Deadline::after(now, config.settings().patience),
+            waits_since: now,
+            silences: Silences::default(),
             roster,
         }
     }
@@ -185,10 +201,14 @@ impl Proxy {
                 self.connect(cx);
                 self.begin_selection(config, cx);
             }
-            (Notice::Run { epoch, needed_from }, stage) if epoch == current => {
-                if stage == Stage::Ready {
-                    self.enter_stage(config, Stage::Running, cx);
-                    self.contribute(config, cx);
+            (Notice::Run { epoch, needed_from, must_save }, stage) if epoch == current => {
+                let is_new = !self.runs || must_save && !self.must_save;
+                self.runs = true;
+                self.must_save |= must_save;
+                if stage == Stage::Collecting && self.ranks.is_empty() {
+                    self.enter_stage(Stage::Spare, cx);
+                } else if is_new && self.place.parent.is_none() {
+                    self.repeat_contributions(config, cx);
                 }
                 self.store.delete_before(config, needed_from, cx);
             }
@@ -218,7 +238,7 @@ impl Proxy {
         let has_restarted = self.is_connected && matches!(notice, LibraryNotice::Hello(_));
         if !has_restarted && self.library_watch.on_answer() {
             // The other nodes get time to answer the messages that the library has held up.
-            self.accuse_after = Deadline::after(cx.now(), config.settings().patience);
+            self.restart_waits(cx.now());
         }
         // Before its launch, this proxy has asked for nothing. An answer is then meant for an earlier proxy, whose work
         // this one must not continue.
@@ -230,8 +250,9 @@ impl Proxy {
                 self.library_life = Some(life);
                 self.connect(cx);
             }
-            LibraryNotice::Connected(epoch) if epoch == current => {
+            LibraryNotice::Connected { epoch, silent } if epoch == current => {
                 self.is_connected = true;
+                self.on_silent_nodes(config, silent, cx.now());
                 self.begin_selection(config, cx);
             }
             LibraryNotice::Received { from, message } => {
@@ -249,15 +270,15 @@ impl Proxy {
                         ..RankData::initial(*rank)
                     })
                     .collect();
-                self.restore(config, cx);
+                self.restore(cx);
             }
-            LibraryNotice::Reduced { epoch, step, total, saved }
-                if is_launched && epoch == current =>
+            LibraryNotice::Reduced { epoch, step, total, saved, times } if epoch == current => {
+                self.on_total(config, (step, total), saved, times, cx);
+            }
+            LibraryNotice::Gathered { epoch, step, saved }
+                if epoch == current && self.steps.is_sent() =>
             {
-                self.on_total(config, step, total, saved, cx);
-            }
-            LibraryNotice::Awaits { epoch, step, nodes } if epoch == current => {
-                self.steps.on_awaited(step, nodes);
+                self.on_gathered(config, step, saved, cx);
             }
             LibraryNotice::Reduced { .. } => cx.probe("recovery/stale-reduced"),
             _ => {}
@@ -317,16 +338,11 @@ impl Proxy {
         let is_current = |sent_in| config.rules.is_current(epoch, sent_in);
         let has_started = !matches!(self.stage, Stage::Starting { .. });
         match message {
-            Message::Inventory { epoch: sent_in, held: inventory, misread, asks: needs_answer }
-                if is_current(sent_in) && has_started =>
-            {
-                if self.roster.nodes().contains(from) {
-                    self.add_inventory(from, inventory, misread);
-                }
-                if needs_answer {
-                    self.send_inventory(from, false, cx);
-                }
-                self.select_state(config, false, cx);
+            Message::Inventory { epoch: sent_in, inventories } if is_current(sent_in) => {
+                self.on_inventories(config, from, inventories, cx);
+            }
+            Message::Selected { epoch: sent_in, selection } if is_current(sent_in) => {
+                self.on_selection(config, from, selection, cx);
             }
             Message::Fetch { epoch: sent_in, rank, state } if is_current(sent_in) => {
                 if let Some(StoredCheckpoint { work, is_durable: true, .. }) =
@@ -356,7 +372,9 @@ impl Proxy {
                 }
                 self.on_saved(config, state, cx);
             }
-            Message::Inventory { .. } if has_started => cx.probe("recovery/stale-inventory"),
+            Message::Inventory { .. } | Message::Selected { .. } => {
+                cx.probe("recovery/stale-inventory")
+            }
             Message::Keep { .. } if has_started => cx.probe("recovery/stale-keep"),
             Message::Kept { .. } => cx.probe("recovery/stale-kept"),
             Message::Fetch { .. } | Message::Part { .. } => cx.probe("recovery/stale-fetch"),
@@ -371,111 +389,28 @@ impl Proxy {
     }
 
     /// Enters the next stage, postpones accusations, and reports to the service.
-    fn enter_stage<R: Rules>(&mut self, config: &Config<R>, stage: Stage, cx: &mut Cx<'_, R>) {
+    fn enter_stage<R: Rules>(&mut self, stage: Stage, cx: &mut Cx<'_, R>) {
         self.stage = stage;
-        self.accuse_after = Deadline::after(cx.now(), config.settings().patience);
+        self.restart_waits(cx.now());
         notify(MANAGER, Notice::Report(self.report), cx);
     }
 
     /// Asks the library to connect to the other members of the epoch.
     fn connect<R: Rules>(&self, cx: &mut Cx<'_, R>) {
-        let life = self.library_life;
-        let epoch = self.roster.epoch;
-        let nodes = self.roster.ranks.iter().map(|member| member.node).collect();
-        notify(LIBRARY, Notice::Library(LibraryNotice::Connect { life, epoch, nodes }), cx);
-    }
-
-    /// Begins to collect inventories, once the proxy is launched and connected, and its own checkpoints are durable.
-    fn begin_selection<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
-        let Stage::Starting { is_launched: true, is_synced } = self.stage else { return };
-        if config.rules.may_list_checkpoints(is_synced) && self.is_connected {
-            self.add_inventory(config.me(), self.own_inventory.clone(), self.store.has_unreadable);
-            self.enter_stage(config, Stage::Collecting, cx);
-            self.request_inventories(cx);
-            self.select_state(config, false, cx);
-        }
-    }
-
-    /// Stores the inventory of a member. Later copies are the same.
-    fn add_inventory(&mut self, node: NodeId, inventory: Inventory, has_unreadable: bool) {
-        self.inventories.entry(node).or_insert(inventory);
-        if has_unreadable {
-            self.unreadable_nodes.insert(node);
-        }
-    }
-
-    fn send_inventory<R: Rules>(&self, to: NodeId, needs_answer: bool, cx: &mut Cx<'_, R>) {
-        let epoch = self.roster.epoch;
-        let held = self.own_inventory.clone();
-        let misread = self.store.has_unreadable;
-        self.send(to, Message::Inventory { epoch, held, misread, asks: needs_answer }, cx);
-    }
-
-    /// Returns the members that have not reported their checkpoints.
-    fn members_without_inventory(&self) -> NodeSet {
-        self.roster.nodes().iter().filter(|node| !self.inventories.contains_key(node)).collect()
-    }
-
-    fn request_inventories<R: Rules>(&self, cx: &mut Cx<'_, R>) {
-        if !self.ranks.is_empty() {
-            for node in self.members_without_inventory().iter() {
-                self.send_inventory(node, true, cx);
-            }
-        }
-    }
-
-    /// Selects the state to return to, once all members have reported their checkpoints, and begins to restore it.
-    ///
-    /// All ranks select the same state, because they wait for the same inventories. If this node has the checkpoints of
-    /// its ranks, the proxy only makes sure that they are on two disks. Otherwise it first fetches them from other
-    /// members.
-    fn select_state<R: Rules>(
-        &mut self,
-        config: &Config<R>,
-        has_timed_out: bool,
-        cx: &mut Cx<'_, R>,
-    ) {
-        if self.ranks.is_empty() || self.stage != Stage::Collecting {
-            return;
-        }
-        if !config.rules.may_select(self.members_without_inventory(), has_timed_out) {
-            return;
-        }
-        let Roster { ranks, stable, misread: failed_epoch_count, .. } = &self.roster;
-        let select = |unreadable_nodes| {
-            config.rules.select_state(ranks.len(), &self.inventories, unreadable_nodes, stable)
+        let connect = LibraryNotice::Connect {
+            life: self.library_life,
+            epoch: self.roster.epoch,
+            place: TreePlace { children: self.working_children, ..self.place },
+            takes_part: self.stage >= Stage::Beginning,
         };
-        // After too many failed epochs, unreadable checkpoints count as lost. But if the job still has to wait for a
-        // node, the next epoch tries to read them again.
-        let selected = if config.rules.gives_up(*failed_epoch_count) {
-            select(NodeSet::EMPTY).or_else(|_| select(self.unreadable_nodes))
-        } else {
-            select(self.unreadable_nodes)
-        };
-        match selected {
-            Err(awaited_nodes) => {
-                self.report.lacks = awaited_nodes;
-                self.enter_stage(config, Stage::MissingParts, cx);
-            }
-            Ok(JobState::START) => {
-                self.enter_stage(config, Stage::Beginning, cx);
-                self.broadcast_weights(cx);
-            }
-            Ok(state) if self.missing_ranks(state).next().is_none() => {
-                self.replicate(config, state, cx);
-            }
-            Ok(state) => {
-                self.enter_stage(config, Stage::Fetching(state), cx);
-                self.fetch(state, cx);
-            }
-        }
+        notify(LIBRARY, Notice::Library(connect), cx);
     }
 
     /// Repeats unanswered messages, and reports nodes that the proxy has waited for too long.
     fn on_timer<R: Rules>(&mut self, config: &Config<R>, cx: &mut Cx<'_, R>) {
         let now = cx.now();
         if self.timer.is_overdue(now) && config.rules.forgives_after_pause() {
-            self.accuse_after = Deadline::after(now, config.settings().patience);
+            self.restart_waits(now);
         }
         self.timer = PeriodicTimer::arm(config, now, cx);
         if let Stage::Starting { is_launched: false, .. } = self.stage {
@@ -484,20 +419,20 @@ impl Proxy {
         self.library_watch.on_request(now, config.settings().patience);
         self.connect(cx);
         match self.stage {
-            Stage::Collecting => self.request_inventories(cx),
+            Stage::Collecting => {
+                let silent = self.repeat_inventories(cx);
+                self.silences.set(silent, now);
+            }
             Stage::Beginning => self.broadcast_weights(cx),
             Stage::Fetching(state) => self.fetch(state, cx),
             Stage::Restoring => self.restore_program(cx),
-            Stage::Starting { .. }
-            | Stage::MissingParts
-            | Stage::Replicating(_)
-            | Stage::Ready
-            | Stage::Running => {}
+            Stage::Ready | Stage::Running => self.repeat_contributions(config, cx),
+            Stage::Starting { .. } | Stage::Spare | Stage::MissingParts | Stage::Replicating(_) => {
+            }
         }
         self.send_copies(config, cx);
-        self.select_state(config, self.accuse_after.is_passed(now), cx);
-        self.report_awaited_nodes(config, now);
-        self.repeat_contributions(cx);
+        self.select_state(config, now.since(self.waits_since) >= config.settings().patience, cx);
+        self.report.blame = self.accusation(config, now);
         self.report_result(config);
         notify(MANAGER, Notice::Report(self.report), cx);
     }
@@ -520,62 +455,6 @@ impl Proxy {
             |result: &JobResult| config.rules.may_publish(result.task * task, stable.step);
         while let Some(result) = self.pending_results.pop_front_if(|result| may_publish(result)) {
             self.report.digest = Some(result);
-        }
-    }
-
-    /// Reports the nodes that this rank waits for, if it has waited too long. If the library is silent, the fault is on
-    /// this node.
-    fn report_awaited_nodes<R: Rules>(&mut self, config: &Config<R>, now: LocalTime) {
-        let awaited_nodes = self.awaited_nodes(config);
-        let is_late = self.accuse_after.is_passed(now) && !awaited_nodes.is_empty();
-        // A service that waits longer must learn that the wait is over.
-        self.report.blame = None;
-        if !self.ranks.is_empty() && (is_late || self.library_watch.has_failed(now)) {
-            let me = [config.me()].into_iter().collect();
-            let on = if self.library_watch.is_silent() { me } else { awaited_nodes };
-            self.report.blame = Some(Accusation { progress: self.progress(), on });
-        }
-    }
-
-    /// Returns the nodes that this node's ranks wait for, possibly including this node.
-    fn awaited_nodes<R: Rules>(&self, config: &Config<R>) -> NodeSet {
-        let me: NodeSet = [config.me()].into_iter().collect();
-        let mut checkpoints = self.pending_checkpoints.iter();
-        let node_with_slow_disk = checkpoints.find_map(|((_, rank), checkpoint)| {
-            match (checkpoint.is_durable_here, checkpoint.is_durable_next) {
-                (true, true) => None,
-                (true, false) => config.rules.second_holder(&self.roster, *rank),
-                (false, _) => Some(config.me()),
-            }
-        });
-        match self.stage {
-            Stage::Starting { .. } | Stage::MissingParts | Stage::Ready => NodeSet::EMPTY,
-            Stage::Collecting => self.members_without_inventory(),
-            Stage::Beginning => self.roster.node_of(Rank(0)).into_iter().collect(),
-            Stage::Fetching(state) => {
-                self.missing_ranks(state).filter_map(|rank| self.holder(rank, state)).collect()
-            }
-            Stage::Replicating(_) => node_with_slow_disk.into_iter().collect(),
-            Stage::Restoring => me,
-            Stage::Running => match self.steps.awaited_nodes() {
-                Some(nodes) => nodes,
-                // The contributions are held back by a checkpoint, or the program or the library does not answer.
-                None => node_with_slow_disk.map_or(me, |node| [node].into_iter().collect()),
-            },
-        }
-    }
-
-    /// Returns this rank's progress, by which the coordinator finds the cause of a delay: it trusts the accusations of
-    /// the members with the least progress.
-    const fn progress(&self) -> u64 {
-        match self.stage {
-            Stage::Starting { .. } => 1,
-            Stage::Collecting | Stage::MissingParts => 2,
-            Stage::Beginning | Stage::Fetching(_) => 3,
-            Stage::Replicating(_) => 4,
-            Stage::Restoring => 5,
-            Stage::Ready => 6,
-            Stage::Running => 7 + self.steps.step,
         }
     }
 }

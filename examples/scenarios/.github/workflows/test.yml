@@ -21,5 +21,6 @@ jobs:
         with:
           name: report
           path: report
+          include-hidden-files: true
           if-no-files-found: ignore
           retention-days: 14

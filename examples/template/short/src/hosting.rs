@@ -4,8 +4,8 @@ use crate::protocol::Replica;
 use interregnum_core::encoded::{EncodedMachineConfig, decode};
 use interregnum_core::{NodeId, NodeSet};
 
-/// Returns the machine of one node in a cluster of this size.
-pub(crate) fn configure(node_count: u8) -> EncodedMachineConfig {
+/// Returns the machine of a node in a cluster of this size.
+pub(crate) fn configure(_node: NodeId, node_count: u8) -> EncodedMachineConfig {
     EncodedMachineConfig::of::<Replica>(NodeSet::first(node_count))
 }
 

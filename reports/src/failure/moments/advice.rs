@@ -52,7 +52,7 @@ impl<'s> FailureStory<'s, '_> {
             // Two moments of one fault, such as a torn write and its power failure, have the same losses.
             let words = printable_text(&words);
             if !self.offers.iter().any(|it| it.moment.at_ns == at_ns && it.moment.what == words) {
-                self.add(rank, (at_ns, 0), words).moment.cause = Some(fault);
+                self.add(rank, at_ns, 0, words).moment.cause = Some(fault);
             }
         }
     }

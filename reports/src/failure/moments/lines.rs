@@ -5,7 +5,7 @@ use crate::formatting::printable_text;
 use crate::story::printed_lines::{MAX_LINE_CHARS, quote, without_time};
 use interregnum_core::{Activity, NodeId, NodeSet};
 use interregnum_sim::campaign::recording::LogLine;
-use interregnum_sim::internal::Severity;
+use interregnum_sim::record::severity::Severity;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A word with more lines is no key of a failure.
@@ -88,7 +88,9 @@ impl<'t> Lines<'t> {
     pub(super) fn find_quoted(
         &self,
         first: usize,
-        (at_ns, node, text): (u64, NodeId, &str),
+        at_ns: u64,
+        node: NodeId,
+        text: &str,
     ) -> Option<usize> {
         let letters =
             |text: &str| String::from_iter(text.chars().filter(char::is_ascii_alphabetic).take(12));

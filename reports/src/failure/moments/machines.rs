@@ -93,7 +93,7 @@ impl FailureStory<'_, '_> {
         for (at_ns, node, text) in unshown.into_iter().rev().take(MAX_LOOSE_EVIDENCE) {
             let words = self.new_words(text);
             let what = if node.is_empty() { words } else { format!("{node}: {words}") };
-            self.add(REQUIRED, (at_ns, usize::MAX), what).moment.evidence = Some(String::new());
+            self.add(REQUIRED, at_ns, usize::MAX, what).moment.evidence = Some(String::new());
         }
         self.place_crashes();
         self.rank_faults(&|_, _| false);
@@ -173,7 +173,7 @@ impl FailureStory<'_, '_> {
         if told.is_none() {
             let tells_change = facts.origin.key_steps.contains(&index);
             let what = self.describe_step(index, max_chars, facts.folds, tells_change);
-            self.add(rank, (at_ns, index), what);
+            self.add(rank, at_ns, index, what);
         }
         let offer = &mut self.offers[place];
         offer.raise_to(rank);

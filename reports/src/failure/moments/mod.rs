@@ -102,7 +102,7 @@ pub(super) fn clock_error_ppm(trace: &FailureTrace, node: u8, since_ns: u64) -> 
 
 impl<'s> FailureStory<'s, '_> {
     /// Offers a further moment, with its place among those of the same time.
-    fn add(&mut self, rank: usize, (at_ns, place): (u64, usize), what: String) -> &mut Offer<'s> {
+    fn add(&mut self, rank: usize, at_ns: u64, place: usize, what: String) -> &mut Offer<'s> {
         let offer = Offer::new(at_ns, MomentKind::Step, what);
         self.offers.push_mut(Offer { rank: Some(rank), place: place.saturating_add(2), ..offer })
     }

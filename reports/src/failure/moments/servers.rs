@@ -14,10 +14,11 @@ use crate::story::selection::{Offer, REQUIRED};
 use crate::story::words::calm_began_ns;
 use crate::story::{Moment, MomentKind, Story};
 use interregnum_core::{Activity, NodeId, NodeSet};
-use interregnum_sim::internal::{HungCall, Severity};
-use interregnum_sim::outcome::Observed;
-use interregnum_sim::outcome::stored_text::BUSY_CLIENT;
-use interregnum_sim::scenario::SeamTrigger;
+use interregnum_sim::campaign::recording::hung_calls::HungCall;
+use interregnum_sim::outcome::{Observed, QuotedLine};
+use interregnum_sim::record::severity::Severity;
+use interregnum_sim::scenario::{ChaosKind, SeamTrigger};
+use interregnum_sim::system::BUSY_CLIENT;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The rows that a story should have at most.
@@ -45,22 +46,21 @@ impl FailureStory<'_, '_> {
 
     /// Returns the end of the sentence of a failed program or command, which quotes the line that reports its error.
     pub(in crate::failure) fn last_words(&self) -> Option<String> {
-        let quoted = self.violation.last_lines();
-        let mut lines = Vec::from_iter(quoted.iter().filter_map(|line| line.parts()));
-        lines.retain(|(at, _, text)| {
-            at.as_nanos() + NEAR_NS >= self.violation.at_ns && !text.trim().is_empty()
+        let mut lines = Vec::from_iter(&self.violation.last_lines);
+        lines.retain(|line| {
+            line.at_ns + NEAR_NS >= self.violation.at_ns && !line.text.trim().is_empty()
         });
         let last = lines.len().checked_sub(1)?;
         // A dump begins with its cause, and a traceback ends with it. A command ends with its verdict.
         // The indented lines of a traceback quote source code, which may have any words.
         let is_fatal = |text: &str| !text.starts_with(' ') && Severity::of(text) == Severity::Fatal;
-        let fatal = lines.iter().position(|line| is_fatal(line.2));
-        let error = lines.iter().rposition(|line| Severity::of(line.2) == Severity::Error);
-        let is_server = self.servers().contains(lines[last].1);
+        let fatal = lines.iter().position(|line| is_fatal(&line.text));
+        let error = lines.iter().rposition(|line| Severity::of(&line.text) == Severity::Error);
+        let is_server = self.servers().contains(NodeId(lines[last].node));
         let index = if is_server { fatal.or(error).unwrap_or(last) } else { last };
-        let mut text = without_time(lines[index].2).to_owned();
+        let mut text = without_time(&lines[index].text).to_owned();
         if text.ends_with(':') && index < last {
-            text = format!("{text} {}", lines[index + 1].2.trim());
+            text = format!("{text} {}", lines[index + 1].text.trim());
         }
         let words = if index == last { "its last line is" } else { "it has printed" };
         Some(format!("; {words} `{}`", abridged(&text, 2 * ROW_CHARS)))
@@ -134,7 +134,7 @@ impl FailureStory<'_, '_> {
         let line = &lines.all[index];
         let offer = *lines.offers.entry(index).or_insert(self.offers.len());
         if offer == self.offers.len() {
-            self.add(rank, (line.at_ns, index), line.describe(&self.host(line.node)));
+            self.add(rank, line.at_ns, index, line.describe(&self.host(line.node)));
         }
         self.offers[offer].raise_to(rank);
         &mut self.offers[offer].moment
@@ -142,23 +142,23 @@ impl FailureStory<'_, '_> {
 
     /// Of a program that has restarted, only the lines of its last life are told.
     fn offer_last_lines(&mut self, lines: &mut Lines<'_>) {
-        let quoted = self.violation.last_lines();
-        let quoted = Vec::from_iter(quoted.iter().filter_map(|line| line.parts()));
-        let Some(&(last_at, node, _)) = quoted.last() else { return };
+        let quoted = &self.violation.last_lines;
+        let Some(last) = quoted.last() else { return };
+        let node = NodeId(last.node);
         let stops =
             self.trace.faults.iter().filter(|it| it.nodes.contains(node) && stops_processes(it));
-        let since_ns = stops.map(|it| it.at_ns).filter(|at_ns| *at_ns < last_at.as_nanos()).max();
+        let since_ns = stops.map(|it| it.at_ns).filter(|at_ns| *at_ns < last.at_ns).max();
         let mut place = 0;
-        for (at, _, text) in quoted {
-            if Some(at.as_nanos()) < since_ns || text.trim().is_empty() {
+        for QuotedLine { at_ns, text, .. } in quoted {
+            if Some(*at_ns) < since_ns || text.trim().is_empty() {
                 continue;
             }
-            let mut at_ns = at.as_nanos();
-            if let Some(index) = lines.find_quoted(place, (at_ns, node, text)) {
+            let mut at_ns = *at_ns;
+            if let Some(index) = lines.find_quoted(place, at_ns, node, text) {
                 (place, at_ns) = (index, lines.all[index].at_ns);
                 lines.offers.insert(index, self.offers.len());
             }
-            self.add(REQUIRED, (at_ns, place), quote(&self.host(node), text, 3 * ROW_CHARS));
+            self.add(REQUIRED, at_ns, place, quote(&self.host(node), text, 3 * ROW_CHARS));
         }
     }
 
@@ -183,7 +183,7 @@ impl FailureStory<'_, '_> {
                 }
                 // A property of the whole cluster lists the state of each node.
                 if is_end
-                    && (!violation.last_lines().is_empty()
+                    && (!violation.last_lines.is_empty()
                         || self.outcome.observed == Observed::Stalled
                             && evidence.what.contains('{')
                         || violation.evidence.len() >= node_count)
@@ -203,12 +203,12 @@ impl FailureStory<'_, '_> {
                 }
                 what += &step.and_then(|step| self.name_server(step, at_ns)).unwrap_or_default();
             }
-            self.add(REQUIRED, (at_ns, usize::MAX), what).moment.evidence = Some(String::new());
+            self.add(REQUIRED, at_ns, usize::MAX, what).moment.evidence = Some(String::new());
             has_end |= is_end;
         }
         if !has_end {
             let what = abridged(sentence.split("; ").next().unwrap_or_default(), 2 * ROW_CHARS);
-            self.add(REQUIRED, (violation.at_ns, usize::MAX), what).moment.evidence =
+            self.add(REQUIRED, violation.at_ns, usize::MAX, what).moment.evidence =
                 Some(String::new());
         }
     }
@@ -234,13 +234,12 @@ impl FailureStory<'_, '_> {
         let mut lanes = self.story.lanes(self.outcome).into_iter();
         let lane = lanes.find(|lane| lane.has_leaders() && !lane.terms.is_empty())?;
         let terms = lane.terms.iter().filter(|term| is_held_at(term, at_ns));
-        terms.map(|term| term.node().map(NodeId)).collect()
+        terms.map(|term| term.node.map(NodeId)).collect()
     }
 
     fn offer_key_lines(&mut self, sentence: &str, lines: &mut Lines<'_>) {
-        let quoted = self.violation.last_lines();
-        let mut texts =
-            Vec::from_iter(quoted.iter().rev().filter_map(|it| it.parts()).take(2).map(|it| it.2));
+        let quoted = &self.violation.last_lines;
+        let mut texts = Vec::from_iter(quoted.iter().rev().take(2).map(|line| line.text.as_str()));
         texts.push(sentence);
         let nodes = self.kinds.iter().flat_map(|kind| kind.nodes.iter());
         let hosts = BTreeSet::from_iter(nodes.map(|node| self.host(node)));
@@ -286,7 +285,7 @@ impl FailureStory<'_, '_> {
                     format_count(count as u64, "later call")
                 );
             }
-            self.add(REQUIRED, (call.at_ns, usize::MAX - 3), printable_text(&what));
+            self.add(REQUIRED, call.at_ns, usize::MAX - 3, printable_text(&what));
         }
     }
 
@@ -333,7 +332,7 @@ impl FailureStory<'_, '_> {
     /// outdated knowledge, so it may have caused the failure of other nodes.
     fn offer_resumption(&mut self, fault: usize, lines: &mut Lines<'_>) -> Option<()> {
         let pause = &self.offers[fault];
-        pause.fault?.fault.pause.as_ref()?;
+        pause.fault.filter(|traced| traced.fault.is(ChaosKind::Pause))?;
         let nodes = pause.nodes;
         let end_ns = pause.moment.until_ns?;
         let evidence_ns = self.times.iter().find(|it| (end_ns..end_ns + NEAR_NS).contains(it))?;
@@ -399,7 +398,8 @@ impl FailureStory<'_, '_> {
             let at_ns = self.offer_line(last, RELATED, lines).at_ns;
             self.add(
                 RELATED,
-                (at_ns, last + 1),
+                at_ns,
+                last + 1,
                 format!("{} prints nothing from here on", self.host(node)),
             );
             notes.push(wait);

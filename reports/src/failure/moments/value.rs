@@ -4,27 +4,13 @@ use super::{FailureStory, NEAR_NS, RELATED};
 use crate::formatting::{format_length, printable_text};
 use crate::story::fault_kinds::ends_processes;
 use interregnum_core::NodeSet;
-use interregnum_sim::outcome::Violation;
 
-/// A shorter number is in too many bytes by chance.
-const MIN_DIGITS: usize = 4;
 const MAX_ARRIVALS: usize = 4;
-
-/// Returns the number that the last write of the evidence has, if a later read is the failure.
-pub(in crate::failure) fn followed_value(violation: &Violation) -> Option<&str> {
-    let (read, earlier) = violation.evidence.split_last()?;
-    let of_clients = earlier.iter().filter(|it| it.node.is_none() && read.node.is_none());
-    let words = of_clients
-        .flat_map(|it| it.what.split(|sign: char| !sign.is_alphanumeric() && sign != '.'));
-    let numbers = words.filter(|word| word.len() >= MIN_DIGITS && word.parse::<u64>().is_ok());
-    // A stale read names the older value, and a read that lacks an element names that element.
-    numbers.max_by_key(|number| !read.what.contains(number))
-}
 
 impl FailureStory<'_, '_> {
     /// Returns a sentence about the servers that the value has not reached.
     pub(super) fn offer_way_of_value(&mut self) -> Option<String> {
-        let value = followed_value(self.violation)?;
+        let value = self.violation.followed_value()?;
         let servers = self.servers();
         let arrivals =
             Vec::from_iter(self.trace.arrivals.iter().filter(|it| servers.contains(it.node)));
@@ -55,7 +41,7 @@ impl FailureStory<'_, '_> {
             }
             self.involved.insert(arrival.node);
             self.times.push(arrival.at_ns);
-            self.add(RELATED, (arrival.at_ns, usize::MAX - 3), words);
+            self.add(RELATED, arrival.at_ns, usize::MAX - 3, words);
         }
         let reached = NodeSet::from_iter(arrivals.iter().map(|arrival| arrival.node));
         let kind = self.kinds.iter().find(|kind| kind.nodes.contains(first.node))?;

@@ -12,7 +12,7 @@ use super::habits::Habits;
 use super::steps::{Arrival, Steps, TraceStep};
 use crate::story::values::{names_in, variants, words_in};
 use interregnum_sim::cluster::event::EventKind as Kind;
-use interregnum_sim::internal::ExplanationLimits;
+use interregnum_sim::system::profile::ExplanationLimits;
 use std::cmp::Reverse;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};

@@ -3,7 +3,7 @@
 //! Lengths are in about a tenth of a pixel, because `plotters` rounds to whole numbers and the reader can zoom in.
 //! Colours are those of the light theme. The style sheet of time lines selects them by value and applies the theme.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use plotters::coord::Shift;
 use plotters::coord::combinators::WithKeyPoints;
 use plotters::coord::ranged1d::{AsRangedCoord, BoldPoints, ValueFormatter};
@@ -35,10 +35,11 @@ pub(crate) type Format<'f> = &'f dyn Fn(&u64) -> String;
 
 /// Returns a picture of this size. `label` describes it for readers who cannot see it.
 pub(crate) fn picture(
-    (width, height): (u32, u32),
+    width: u32,
+    height: u32,
     label: &str,
     draw: impl FnOnce(&Area<'_>) -> Drawn,
-) -> Markup {
+) -> Html {
     let mut file = String::new();
     // Drawing into memory never fails.
     let _ = draw(&SVGBackend::with_string(&mut file, (width, height)).into_drawing_area());
@@ -46,7 +47,7 @@ pub(crate) fn picture(
     let content = file.split_once('\n').and_then(|(_, rest)| rest.strip_suffix("</svg>\n"));
     html! {
         svg.plot viewBox={ "0 0 " (width) " " (height) } role="img" aria-label=(label) {
-            (PreEscaped(content.unwrap_or_default()))
+            (Html::from_already_escaped(content.unwrap_or_default().to_owned()))
         }
     }
 }
@@ -59,9 +60,12 @@ pub(crate) fn font(color: RGBColor) -> TextStyle<'static> {
 /// Draws a mesh with labels. `left` and `bottom` are the room for the labels of each axis.
 pub(crate) fn axes<'s, X, Y>(
     area: &Area<'s>,
-    (left, bottom): (u32, u32),
-    (x, format_x): (X, Format<'_>),
-    (y, format_y): (Y, Format<'_>),
+    left: u32,
+    bottom: u32,
+    x: X,
+    format_x: Format<'_>,
+    y: Y,
+    format_y: Format<'_>,
 ) -> Drawn<Chart<'s, X::CoordDescType, Y::CoordDescType>>
 where
     X: AsRangedCoord<Value = u64, CoordDescType: ValueFormatter<u64>>,

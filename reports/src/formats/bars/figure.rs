@@ -7,7 +7,7 @@ use super::chart::{
     Area, BOTTOM, Chart, Drawn, Format, MAX_VALUE, RIGHT, axes, font, picture, steps, time_axis,
 };
 use crate::formatting::format_time;
-use maud::{Markup, html};
+use maud::{Html, html};
 use plotters::coord::ranged1d::{AsRangedCoord, ValueFormatter};
 use plotters::coord::types::RangedCoordu64;
 use plotters::prelude::*;
@@ -207,7 +207,7 @@ impl<'a> Figure<'a> {
     }
 
     /// Returns the figure. `description` is for readers who cannot see it.
-    pub(crate) fn draw(&self, caption: &Markup, description: &str) -> Markup {
+    pub(crate) fn draw(&self, caption: &Html, description: &str) -> Html {
         let Range { start, end } = self.times;
         let label = format!("{description}, from {} to {}", format_time(start), format_time(end));
         let bars = self.rows.iter().flat_map(|row| &row.spans).map(|span| span.paint);
@@ -225,10 +225,10 @@ impl<'a> Figure<'a> {
         }
     }
 
-    fn picture(&self, class: &str, label: &str) -> Markup {
+    fn picture(&self, class: &str, label: &str) -> Html {
         let rows_height = MARGIN + self.rows.iter().map(|row| row.height).sum::<u32>();
         let height = rows_height + self.values.as_ref().map_or(0, |values| values.height) + BOTTOM;
-        let picture = picture((self.width, height), label, |area| {
+        let picture = picture(self.width, height, label, |area| {
             let Some(values) = &self.values else { return self.draw_rows(area, BOTTOM) };
             let (upper, lower) = area.split_vertically(rows_height);
             let lower = lower.margin(MARGIN, 0, 0, 0);
@@ -263,9 +263,12 @@ impl<'a> Figure<'a> {
         };
         let mut chart = axes(
             &area.margin(MARGIN, 0, 0, 0),
-            (self.left, bottom),
-            (time_axis(&self.times, self.label_count()), &|at| format_time(*at)),
-            ((height..0).with_key_points(names.iter().map(|(y, _)| *y).collect()), &name_at),
+            self.left,
+            bottom,
+            time_axis(&self.times, self.label_count()),
+            &|at| format_time(*at),
+            (height..0).with_key_points(names.iter().map(|(y, _)| *y).collect()),
+            &name_at,
         )?;
         for (top, row) in &rows {
             let y = |eighths: u64| top + u64::from(row.height) * eighths / 8;
@@ -293,7 +296,7 @@ impl<'a> Figure<'a> {
     {
         let times = time_axis(&self.times, self.label_count());
         let mut chart =
-            axes(area, (self.left, BOTTOM), (times, &|at| format_time(*at)), (y, values.format))?;
+            axes(area, self.left, BOTTOM, times, &|at| format_time(*at), y, values.format)?;
         for (paint, points) in &values.series {
             let color = paint.color.mix(paint.opacity);
             let mut corners = steps(&chart, points);
@@ -340,7 +343,7 @@ fn distinct<'a, K: PartialEq>(
     })
 }
 
-fn swatch(Paint { color: RGBColor(red, green, blue), opacity, eighths, .. }: Paint<'_>) -> Markup {
+fn swatch(Paint { color: RGBColor(red, green, blue), opacity, eighths, .. }: Paint<'_>) -> Html {
     let fill = format!("#{red:02X}{green:02X}{blue:02X}");
     let height = (eighths.1 - eighths.0) * 20;
     html! {

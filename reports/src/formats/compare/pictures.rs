@@ -9,7 +9,7 @@ use crate::formatting::format_time;
 use crate::results::distribution::{Distribution, Distributions};
 use interregnum_core::Span;
 use interregnum_sim::system::TimingFigure;
-use maud::{Markup, html};
+use maud::{Html, html};
 use plotters::coord::ranged1d::{AsRangedCoord, ValueFormatter};
 use plotters::prelude::*;
 
@@ -22,7 +22,7 @@ const ROW_STEP: u64 = 1_000;
 type Line = (String, Vec<(u64, u64)>, RGBAColor);
 
 /// Draws the faults and, below them, the outages of each system.
-pub(super) fn time_lines(compared: &ComparisonResults) -> Markup {
+pub(super) fn time_lines(compared: &ComparisonResults) -> Html {
     let end = compared.rows.iter().map(|row| row.sum.first.1).max().unwrap_or(0);
     let mut figure = Figure::new(0, end);
     let faults = compared.rows.iter().take(1).flat_map(|row| &row.sum.faults);
@@ -48,7 +48,7 @@ pub(super) fn time_lines(compared: &ComparisonResults) -> Markup {
 /// For each length from 100 ms to the longest, draws the share of outages that lasted longer. The axis is logarithmic,
 /// so that short and long outages can be compared in one picture. If one curve is below another everywhere, that
 /// system recovers faster from outages of every length.
-pub(super) fn outage_lengths(compared: &ComparisonResults) -> Markup {
+pub(super) fn outage_lengths(compared: &ComparisonResults) -> Html {
     const SHORTEST_NS: u64 = 100_000_000;
     let longest_ns = compared.rows.iter().filter_map(|row| row.sum.outage_percentile_ns(1_000));
     let longest_ns = longest_ns.max().unwrap_or(0).min(MAX_VALUE / 2);
@@ -65,8 +65,10 @@ pub(super) fn outage_lengths(compared: &ComparisonResults) -> Markup {
     };
     line_chart(
         "outages by length",
-        ((SHORTEST_NS..end).log_scale().with_key_points(labels), &|ns| format_time(*ns)),
-        (0..1_000_u64, &|share| format!("{} %", share / 10)),
+        (SHORTEST_NS..end).log_scale().with_key_points(labels),
+        &|ns| format_time(*ns),
+        0..1_000_u64,
+        &|share| format!("{} %", share / 10),
         compared
             .rows
             .iter()
@@ -81,7 +83,7 @@ pub(super) fn measure_by_row(
     compared: &ComparisonResults,
     distributions: &[Distributions],
     measure: &Distribution,
-) -> Markup {
+) -> Html {
     const MAX_LABELS: usize = 5;
     let mut medians = Vec::new();
     let mut worst = Vec::new();
@@ -100,10 +102,11 @@ pub(super) fn measure_by_row(
         let row = usize::try_from(x / ROW_STEP).ok().and_then(|index| compared.rows.get(index));
         row.map_or(String::new(), |row| cut(&row.name, max_letters - 1))
     };
-    let picture = picture((3_900, 1_700), &measure.title, |area| {
+    let picture = picture(3_900, 1_700, &measure.title, |area| {
         let xs = (0..count as u64 * ROW_STEP).with_key_points(labels);
-        let ys = (0..highest, &(|value: &u64| measure.format(*value)) as Format<'_>);
-        let mut chart = axes(&area.margin(90, 0, 0, 0), (560, BOTTOM), (xs, &name_at), ys)?;
+        let format = |value: &u64| measure.format(*value);
+        let mut chart =
+            axes(&area.margin(90, 0, 0, 0), 560, BOTTOM, xs, &name_at, 0..highest, &format)?;
         for (points, color) in [(worst, PAUSE), (medians, RULE)] {
             chart
                 .draw_series(points.iter().map(|point| Circle::new(*point, 35, color.filled())))?;
@@ -117,7 +120,7 @@ pub(super) fn measure_by_row(
 }
 
 /// For each measured time, draws its values over those of the setting, and marks the best value according to formulas.
-pub(super) fn times_by_value(compared: &ComparisonResults) -> Markup {
+pub(super) fn times_by_value(compared: &ComparisonResults) -> Html {
     let names = compared.rows.first().map(|row| row.figures.iter().map(|figure| figure.name));
     html! {
         @for (number, name) in names.into_iter().flatten().enumerate() {
@@ -128,7 +131,7 @@ pub(super) fn times_by_value(compared: &ComparisonResults) -> Markup {
 }
 
 /// Draws one measured time for all rows, and the time that a formula predicts.
-fn draw_timing_chart(compared: &ComparisonResults, number: usize) -> Markup {
+fn draw_timing_chart(compared: &ComparisonResults, number: usize) -> Html {
     let rows: Vec<(u64, &ComparisonRow)> =
         (0..).map(|row| row * ROW_STEP).zip(&compared.rows).collect();
     let points = |time_of: fn(&TimingFigure) -> Option<Span>| -> Vec<_> {
@@ -155,24 +158,26 @@ fn draw_timing_chart(compared: &ComparisonResults, number: usize) -> Markup {
         let points = x_of_value(compared, *value).map(|x| vec![(x, 0), (x, longest_ns)]);
         lines.push((format!("{name}: {value}"), points.unwrap_or_default(), color.mix(0.9)));
     }
-    line_chart(
-        "times by value",
-        (xs, &name_at),
-        (times, &|ns| format_rounded(Span::nanos(*ns))),
-        lines,
-    )
+    line_chart("times by value", xs, &name_at, times, &|ns| format_rounded(Span::nanos(*ns)), lines)
 }
 
 /// Draws the lines that have points, with a legend beside them.
-fn line_chart<X, Y>(label: &str, x: (X, Format<'_>), y: (Y, Format<'_>), lines: Vec<Line>) -> Markup
+fn line_chart<X, Y>(
+    label: &str,
+    x: X,
+    format_x: Format<'_>,
+    y: Y,
+    format_y: Format<'_>,
+    lines: Vec<Line>,
+) -> Html
 where
     X: AsRangedCoord<Value = u64, CoordDescType: ValueFormatter<u64>>,
     Y: AsRangedCoord<Value = u64, CoordDescType: ValueFormatter<u64>>,
 {
     let height = u32::try_from(lines.len().clamp(10, 1_000)).unwrap_or(0) * 160 + 2 * BOTTOM;
-    let picture = picture((WIDTH, height), label, |area| {
+    let picture = picture(WIDTH, height, label, |area| {
         let (left, right) = area.margin(70, 0, 0, 0).split_horizontally(WIDTH - LEGEND_WIDTH);
-        let mut chart = axes(&left, (LEFT, BOTTOM), x, y)?;
+        let mut chart = axes(&left, LEFT, BOTTOM, x, format_x, y, format_y)?;
         // A legend is always inside a chart, so it gets an empty one in which it hides no line.
         let mut legend = ChartBuilder::on(&right).build_cartesian_2d(0..1, 0..1)?;
         for (name, points, color) in lines.into_iter().filter(|line| !line.1.is_empty()) {

@@ -5,14 +5,17 @@
 //! Leadership, stops and pauses are spans. A message is a flow between two slices. A fault is an asynchronous span with
 //! an instant at its beginning. Slices last 1 ns, because flows must be bound to slices.
 //!
+//! Perfetto binds each end of a flow to the slice that lasts at its time, and cannot tell apart slices that begin together. So
+//! the lines of one virtual time are moved apart by 1 ns each.
+//!
 //! Times are in microseconds with three decimals, and are computed without floats.
 
 use super::RecentLines;
-use super::bars::{Bar, BarChart};
+use crate::formats::highlight_bars::{Bar, BarChart};
 use crate::formatting::printable_text;
 use interregnum_sim::check::HighlightKind;
-use interregnum_sim::outcome::stored_text::{node_number, part_number};
 use interregnum_sim::outcome::{Outcome, TraceLine};
+use interregnum_sim::outcome::{node_number, part_number};
 use serde::Serialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -31,15 +34,21 @@ const PAUSED_THREAD: u64 = 302;
 /// The kinds of lines that can cause a line on another track.
 const ARROW_STARTS: [&str; 4] = ["asked", "notified", "replied", "sent"];
 
-/// The numbers of a process and a thread.
+/// The threads of each process have numbers of their own: so many times that of the process, plus that of the track. Perfetto takes
+/// equal numbers for one thread, and replaces the number 0.
+const THREADS_PER_PROCESS: u64 = 1_000_000;
+
+/// The number of a process, and that of a track within it.
 type Track = (u64, u64);
 
 /// A trace that is being written. Each method takes the writer.
 #[derive(Debug, Default)]
 pub struct ChromeTrace {
     has_events: bool,
-    /// The tracks of earlier lines at which arrows start.
-    arrow_starts: RecentLines<Track>,
+    /// The time at which the last slice ends.
+    free_from_ns: u64,
+    /// The tracks and the times of earlier lines at which arrows can start.
+    arrow_starts: RecentLines<(Track, u64)>,
     /// The tracks that already have a name.
     named_tracks: BTreeSet<Track>,
 }
@@ -70,7 +79,8 @@ struct ChromeEvent<'e> {
 }
 
 impl<'e> ChromeEvent<'e> {
-    fn new(name: &'e str, cat: &'e str, ph: &'e str, (pid, tid): Track, at_ns: u64) -> Self {
+    fn new(name: &'e str, cat: &'e str, ph: &'e str, (pid, track): Track, at_ns: u64) -> Self {
+        let tid = (pid * THREADS_PER_PROCESS).saturating_add(track);
         Self { name, cat, ph, pid, tid, ts: micros(at_ns), ..Self::default() }
     }
 }
@@ -144,40 +154,42 @@ impl ChromeTrace {
             "what": what,
             "found": line.state.as_deref().map(printable_text),
         });
-        let slice = ChromeEvent::new(name.trim_end(), &kind, "X", track, line.at_ns);
+        let at_ns = line.at_ns.max(self.free_from_ns);
+        self.free_from_ns = at_ns.saturating_add(1);
+        let slice = ChromeEvent::new(name.trim_end(), &kind, "X", track, at_ns);
         self.write_event(writer, &ChromeEvent { dur: micros(1), args: Some(args), ..slice })?;
-        self.write_flows(writer, line, track)?;
+        self.write_arrow(writer, line, track, at_ns)?;
         if line.kind == "fault-began" {
-            let instant = ChromeEvent::new(&what, "fault", "i", track, line.at_ns);
+            let instant = ChromeEvent::new(&what, "fault", "i", track, at_ns);
             self.write_event(writer, &ChromeEvent { s: Some("g"), ..instant })?;
         }
         Ok(())
     }
 
-    /// Writes the end of an arrow if another track has the line that caused this one, and the start of the arrows to
-    /// the consequences of this line.
+    /// Writes an arrow to this line, if another track has the line that caused it.
     ///
-    /// An arrow is a flow: events with the same id, name and category. Perfetto binds each of them to the slice of the
-    /// track that began last. Several slices can begin at the same time, so both ends must follow their own slice
-    /// directly.
-    fn write_flows(
+    /// An arrow is a flow: two events with the same id, name and category. It has the id of its end, because a duplicated message
+    /// causes two lines.
+    fn write_arrow(
         &mut self,
         writer: &mut dyn Write,
         line: &TraceLine,
         track: Track,
+        at_ns: u64,
     ) -> io::Result<()> {
-        let flow = |ph, id| ChromeEvent {
-            id: Some(id),
-            ..ChromeEvent::new("message", "message", ph, track, line.at_ns)
+        let flow = |ph, track, at_ns| ChromeEvent {
+            id: Some(line.line),
+            ..ChromeEvent::new("message", "message", ph, track, at_ns)
         };
         if let Some(cause) = line.cause
-            && self.arrow_starts.get(cause).is_some_and(|origin| *origin != track)
+            && let Some(&(origin, caused_at_ns)) = self.arrow_starts.get(cause)
+            && origin != track
         {
-            self.write_event(writer, &ChromeEvent { bp: Some("e"), ..flow("f", cause) })?;
+            self.write_event(writer, &flow("s", origin, caused_at_ns))?;
+            self.write_event(writer, &ChromeEvent { bp: Some("e"), ..flow("f", track, at_ns) })?;
         }
         if ARROW_STARTS.contains(&line.kind.as_str()) {
-            self.write_event(writer, &flow("s", line.line))?;
-            self.arrow_starts.remember(line.line, track, 0);
+            self.arrow_starts.remember(line.line, (track, at_ns), 0);
         }
         Ok(())
     }
@@ -239,7 +251,7 @@ fn track_of(name: &str) -> Track {
 
 /// Returns the trace of a recording.
 #[must_use]
-pub fn chrome_trace(lines: &[TraceLine], outcome: &Outcome) -> String {
+pub(crate) fn chrome_trace(lines: &[TraceLine], outcome: &Outcome) -> String {
     let mut text = Vec::new();
     let mut document = ChromeTrace::default();
     // Writing to memory does not fail.
@@ -250,5 +262,3 @@ pub fn chrome_trace(lines: &[TraceLine], outcome: &Outcome) -> String {
     let _ = document.end(&mut text, outcome);
     String::from_utf8(text).unwrap_or_default()
 }
-
-pub use crate::compat::chrome::*;

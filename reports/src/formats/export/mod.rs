@@ -4,7 +4,6 @@
 //! lines are remembered, up to a limit on their number and size. If the cause of a line was forgotten, the line has no
 //! arrow from it, and its vector clock does not include it.
 
-mod bars;
 pub mod chrome;
 pub mod shiviz;
 

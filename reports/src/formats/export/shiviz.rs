@@ -17,7 +17,7 @@ use std::fmt::Write as _;
 use std::io::{self, Write};
 
 /// The expression with which ShiViz parses a line.
-pub const EXPRESSION: &str = r#"(?<host>\S+) "(?<event>.*)" (?<clock>\{.*\})"#;
+pub(crate) const EXPRESSION: &str = r#"(?<host>\S+) "(?<event>.*)" (?<clock>\{.*\})"#;
 
 /// The number of known lines of each host, by the host's number. Missing hosts have no known lines.
 type Clock = Vec<u32>;
@@ -115,7 +115,7 @@ fn host_name_char(c: char) -> char {
 
 /// Returns the log of a recording.
 #[must_use]
-pub fn shiviz_log(lines: &[TraceLine]) -> String {
+pub(crate) fn shiviz_log(lines: &[TraceLine]) -> String {
     let mut text = Vec::new();
     let mut log = ShivizLog::default();
     // Writing to memory does not fail.
@@ -125,5 +125,3 @@ pub fn shiviz_log(lines: &[TraceLine]) -> String {
     }
     String::from_utf8(text).unwrap_or_default()
 }
-
-pub use crate::compat::shiviz::*;

@@ -32,7 +32,7 @@ fn assert_inert(text: &str) {
 #[test]
 fn a_summary_contains_no_markup_from_scenarios() {
     let summaries = test_data::summaries();
-    let text = summary(&results(&summaries), HOSTILE, MAX_SUMMARY_BYTES);
+    let text = summary(&results(&summaries), None, HOSTILE, MAX_SUMMARY_BYTES);
     assert_inert(&text);
     assert_inert(&audit_summary(&test_data::audit(), MAX_SUMMARY_BYTES));
     for expected in ["| crash | 60 | 40 | 20 |", "interregnum replay it --seed 0x2\n", "20 seeds"] {
@@ -52,7 +52,7 @@ fn a_planted_bug_that_was_found_is_caught() {
         test_data::planted_bug(&[Observed::Violated]),
         test_data::summary("sound", 1, &[test_data::outcome(0, Observed::Held, 0)]),
     ];
-    let text = summary(&results(&summaries), "1.0.0", MAX_SUMMARY_BYTES);
+    let text = summary(&results(&summaries), None, "1.0.0", MAX_SUMMARY_BYTES);
     for expected in [
         "2 scenarios: 1 passed, 1 caught; 2 runs",
         "✅ 1 of 1 planted bugs caught in 1 scenario",
@@ -61,7 +61,7 @@ fn a_planted_bug_that_was_found_is_caught() {
     ] {
         assert!(text.contains(expected), "{expected}: {text}");
     }
-    let text = summary(&results(&summaries[1..]), "1.0.0", MAX_SUMMARY_BYTES);
+    let text = summary(&results(&summaries[1..]), None, "1.0.0", MAX_SUMMARY_BYTES);
     assert!(!text.contains("caught"), "{text}");
 }
 
@@ -101,9 +101,11 @@ fn sums_of_large_counts_do_not_overflow() {
         summary.kept = summaries_kept();
     }
     let results = results(&summaries);
-    assert!(summary(&results, "1.0.0", MAX_SUMMARY_BYTES).contains("18,446,744,073,709,551,615"));
+    assert!(
+        summary(&results, None, "1.0.0", MAX_SUMMARY_BYTES).contains("18,446,744,073,709,551,615")
+    );
     assert!(!annotations(&results).is_empty());
-    assert!(!crate::documents::of_run(&results, "1.0.0").unwrap().is_empty());
+    assert!(!crate::documents::of_run(&results, None, "1.0.0").unwrap().is_empty());
 }
 
 /// Returns an inconclusive run with its reasons.
@@ -139,12 +141,12 @@ fn a_summary_that_is_too_large_is_cut_between_sections_and_says_so() {
     let many: Vec<_> = (0..20).map(|_| test_data::summary(&"x<".repeat(500), 3, &runs)).collect();
     let most_room = MAX_SUMMARY_BYTES / 10;
     for room in [most_room, 1_000] {
-        let text = summary(&results(&many), "1.0.0", room);
+        let text = summary(&results(&many), None, "1.0.0", room);
         assert!(text.len() <= room, "{}", text.len());
         assert!(text.contains("did not fit"), "{text}");
         assert_inert(&text);
     }
-    let text = summary(&results(&many), "1.0.0", most_room);
+    let text = summary(&results(&many), None, "1.0.0", most_room);
     assert!(text.contains("### ❌ failed") && text.len() > most_room / 2, "{}", text.len());
 }
 

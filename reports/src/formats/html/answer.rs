@@ -6,13 +6,13 @@ use crate::explanation::Explanation;
 use crate::tables::reasons;
 use crate::{KeptRun, ScenarioSummary};
 use interregnum_sim::outcome::verdict::Verdict;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The most measures in the answer for many seeds.
 const MAX_MEASURES: usize = 3;
 
 /// `first` is the run that the page shows first.
-pub(super) fn answer(summary: &ScenarioSummary, first: Option<&KeptRun>) -> Markup {
+pub(super) fn answer(summary: &ScenarioSummary, first: Option<&KeptRun>) -> Html {
     if let Some(run) = first.filter(|run| run.outcome.violation.is_some()) {
         let stored = ShownRun::in_summary(run, summary).explanation.cloned();
         let explanation = stored.unwrap_or_else(|| Explanation::of_recording(run));

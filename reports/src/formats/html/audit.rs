@@ -6,7 +6,7 @@ use crate::audit::{AuditResults, AuditedBug};
 use crate::formatting::format_count;
 use crate::tables::reasons;
 use crate::tables::{self, Text};
-use maud::{Markup, html};
+use maud::{Html, html};
 use std::cmp::Reverse;
 
 /// Returns the pages and traces for an audit. `index.html` comes last.
@@ -33,7 +33,7 @@ fn page_path(row: &AuditedBug, suffix: &str) -> String {
     format!("runs/{}.html", bug_file_name(&row.bug.id, suffix))
 }
 
-fn header(audit: &AuditResults) -> Markup {
+fn header(audit: &AuditResults) -> Html {
     html! {
         header {
             p.soft { "Interregnum " (audit.of) }
@@ -48,7 +48,7 @@ fn header(audit: &AuditResults) -> Markup {
     }
 }
 
-fn bugs_table(audit: &AuditResults) -> Markup {
+fn bugs_table(audit: &AuditResults) -> Html {
     let mut rows: Vec<_> = audit.rows.iter().collect();
     rows.sort_by_key(|row| Reverse(row.verdict()));
     let link =
@@ -61,7 +61,7 @@ fn bugs_table(audit: &AuditResults) -> Markup {
     }
 }
 
-fn exempt_bugs(audit: &AuditResults) -> Markup {
+fn exempt_bugs(audit: &AuditResults) -> Html {
     html! {
         @if !audit.exempt.is_empty() {
             section.scenario {
@@ -112,7 +112,7 @@ fn bug_page(row: &AuditedBug, run: &KeptRun, suffix: &str, version: &str) -> Rep
     ReportFile { path: page_path(row, suffix), text: html_page(&title, &body) }
 }
 
-fn checked_properties(run: &KeptRun) -> Markup {
+fn checked_properties(run: &KeptRun) -> Html {
     let faults = run
         .outcome
         .faults

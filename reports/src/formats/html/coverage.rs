@@ -5,20 +5,20 @@ use crate::tables::overview::System;
 use crate::tables::{self, Text};
 use crate::{PropertySum, ScenarioSummary};
 use interregnum_sim::scenario::ChaosKind;
-use maud::{Markup, html};
+use maud::{Html, html};
 use std::collections::BTreeSet;
 
 /// A stored file may have any number of kinds and properties.
 const MAX_KINDS: usize = 48;
 const MAX_ROWS_OF_SYSTEM: usize = 300;
 
-pub(super) fn section(summaries: &[ScenarioSummary]) -> Markup {
+pub(super) fn section(summaries: &[ScenarioSummary]) -> Html {
     let mut systems = System::all(summaries);
     systems.retain(|system| !system.properties.is_empty());
     let mut kinds = BTreeSet::from_iter(systems.iter().flat_map(|it| it.effects.keys().copied()));
     // A kind that a system claims to survive, and that no scenario has, is the largest gap.
     for summary in summaries.iter().filter(|summary| summary.conditions.is_some()) {
-        let all = ChaosKind::ALL.iter().map(|kind| kind.field());
+        let all = ChaosKind::GENERAL.iter().map(|kind| kind.field());
         kinds.extend(all.filter(|kind| summary.claims_to_survive(kind)));
     }
     let kinds = Vec::from_iter(kinds.into_iter().take(MAX_KINDS));
@@ -65,7 +65,7 @@ fn own_properties<'s>(
     })
 }
 
-fn row(system: &System<'_>, sum: &PropertySum, kinds: &[&str]) -> Markup {
+fn row(system: &System<'_>, sum: &PropertySum, kinds: &[&str]) -> Html {
     let property = &sum.total;
     let sound = Vec::from_iter(system.scenarios.iter().filter(|it| !it.expects_failure()));
     let name = Text::from(format!("{} {}", property.id, property.name));

@@ -3,7 +3,7 @@
 //! The story has a sentence for each arrow.
 
 use interregnum_sim::outcome::Outcome;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// These lengths are in pixels.
 const BOX_WIDTH: usize = 56;
@@ -15,7 +15,7 @@ const LOOP_DEPTH: usize = 36;
 /// The head of an arrow ends this far before its line. The boxes cover the rest.
 const HEAD_GAP: usize = 4;
 
-pub(super) fn figure(outcome: &Outcome) -> Markup {
+pub(super) fn figure(outcome: &Outcome) -> Html {
     let cycle = outcome.cycle_of_transactions();
     let Some((closing, others)) = cycle.split_last() else { return html! {} };
     let left_of = |index: usize| MARGIN + index * (BOX_WIDTH + ARROW_LENGTH);

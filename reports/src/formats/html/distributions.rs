@@ -6,14 +6,14 @@ use crate::formatting::format_number;
 use crate::results::distribution::Distribution;
 use crate::results::summary::MeasureLimit;
 use crate::{ScenarioSummary, tables};
-use maud::{Markup, html};
+use maud::{Html, html};
 use plotters::prelude::*;
 
 const MAX_BARS: u64 = 30;
 /// The most labels below a histogram.
 const MAX_LABELS: u64 = 5;
 
-pub(super) fn section(summary: &ScenarioSummary) -> Markup {
+pub(super) fn section(summary: &ScenarioSummary) -> Html {
     let headlines = summary.distributions.headlines();
     html! {
         div.distributions {
@@ -30,7 +30,7 @@ pub(super) fn section(summary: &ScenarioSummary) -> Markup {
 }
 
 /// Shows only the measures whose limits were broken, in little room.
-pub(super) fn broken_limits(summary: &ScenarioSummary) -> Markup {
+pub(super) fn broken_limits(summary: &ScenarioSummary) -> Html {
     html! {
         @for (distribution, limit) in summary.broken_limits() {
             div.distributions.broken {
@@ -41,14 +41,14 @@ pub(super) fn broken_limits(summary: &ScenarioSummary) -> Markup {
     }
 }
 
-pub(super) fn all_measures(summary: &ScenarioSummary) -> Markup {
+pub(super) fn all_measures(summary: &ScenarioSummary) -> Html {
     let measures = tables::measures(summary);
     html! {
         @if !measures.is_empty() { details { summary { "All measures" } (table::section(&measures)) } }
     }
 }
 
-fn percentiles(distribution: &Distribution) -> Markup {
+fn percentiles(distribution: &Distribution) -> Html {
     let mut columns = Vec::from(distribution.figures().map(|(name, _)| format!(">{name}")));
     columns.push(">its seed".to_owned());
     let mut cells = Vec::from(distribution.figures().map(|(_, value)| value));
@@ -57,7 +57,7 @@ fn percentiles(distribution: &Distribution) -> Markup {
 }
 
 /// The bars that may have values beyond the limit are red.
-fn histogram(distribution: &Distribution, limit: Option<&MeasureLimit>, height: u32) -> Markup {
+fn histogram(distribution: &Distribution, limit: Option<&MeasureLimit>, height: u32) -> Html {
     let (width, bars) = distribution.histogram(MAX_BARS);
     let width = width.min(MAX_VALUE / MAX_BARS);
     let inside = |value: u64| value.min(MAX_VALUE);
@@ -68,12 +68,15 @@ fn histogram(distribution: &Distribution, limit: Option<&MeasureLimit>, height: 
     let labels =
         Vec::from_iter((0..MAX_LABELS).map(|nth| first + nth * step).filter(|at| *at <= end));
     let label = format!("A histogram of: {}", distribution.title);
-    picture((3_800, height), &label, |area| {
+    picture(3_800, height, &label, |area| {
         let mut chart = axes(
             &area.margin(70, 0, 0, 0),
-            (450, BOTTOM),
-            ((first..end).with_key_points(labels), &|value| distribution.format(*value)),
-            (0..highest, &|count| format_number(*count)),
+            450,
+            BOTTOM,
+            (first..end).with_key_points(labels),
+            &|value| distribution.format(*value),
+            0..highest,
+            &|count| format_number(*count),
         )?;
         for (from, count) in &bars {
             let from = (*from).clamp(first, end - width);

@@ -9,7 +9,7 @@ use crate::json::{CommandResults, CommandVerdict};
 use crate::tables::baseline::Baseline;
 use crate::tables::count_runs;
 use crate::tables::overview::{Overview, describe_held};
-use maud::{Markup, html};
+use maud::{Html, html};
 use std::path::Path;
 
 /// Returns all pages. `index.html` comes last. Of several scenarios, those that passed have only a row in a table,
@@ -35,7 +35,7 @@ pub(crate) fn of_run(
     let further = explained.drain(explained.len().min(MAX_SCENARIOS)..).count();
     let link = |index| explained.iter().any(|it| it.0 == index).then(|| format!("#s{index}"));
     let mut overview = match campaign {
-        Some(campaign) => Overview::of_campaign(results, campaign, Path::new("")),
+        Some((campaign, course)) => Overview::of_campaign(results, campaign, course, Path::new("")),
         None => Overview::of(results, &link),
     };
     if let Some(summary) = only {
@@ -77,7 +77,7 @@ fn answers(
     summaries: &[ScenarioSummary],
     overview: &Overview,
     campaign: Option<(&CampaignResults, &Course)>,
-) -> Markup {
+) -> Html {
     html! {
         section.scenario {
             (table::section(&overview.failures))

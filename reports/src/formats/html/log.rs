@@ -3,10 +3,10 @@
 use crate::explanation::Explanation;
 use crate::formatting::{format_count, format_instant, format_number, printable_text};
 use interregnum_sim::campaign::recording::LogKind;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The table is folded away at first, so a browser lays it out only when a reader asks for it.
-pub(super) fn section(explanation: &Explanation) -> Markup {
+pub(super) fn section(explanation: &Explanation) -> Html {
     let Some(log) = &explanation.log else { return html! {} };
     html! {
         details.log {

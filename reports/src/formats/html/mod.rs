@@ -40,8 +40,9 @@ use crate::story::Story;
 use crate::{KeptRun, ScenarioInfo, ScenarioSummary};
 pub(crate) use audit::of_audit;
 pub(crate) use index::of_run;
-use interregnum_sim::internal::{Topic, plain_name};
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use interregnum_sim::campaign::file_names::plain_name;
+use interregnum_sim::measure::table::Topic;
+use maud::{DOCTYPE, Html, html};
 
 /// The highest number of runs that one page shows in detail.
 const MAX_RUNS: usize = 40;
@@ -98,7 +99,7 @@ impl<'r> ShownRun<'r> {
 
 /// Returns the page for a finding. Its folder is two levels below the report.
 pub(crate) fn finding_page(scenario: &ScenarioInfo, run: ShownRun<'_>, version: &str) -> String {
-    run::page(scenario, run, "traces/run", ("../..", "fuzz.json"), version)
+    run::page(scenario, run, "traces/run", "../..", "fuzz.json", version)
 }
 
 /// Returns the name of the files for a run, made of the scenario's number and the seed.
@@ -112,7 +113,7 @@ pub(crate) fn bug_file_name(id: &str, suffix: &str) -> String {
 }
 
 /// Returns a complete page with this title and body.
-pub(crate) fn html_page(title: &str, body: &Markup) -> String {
+pub(crate) fn html_page(title: &str, body: &Html) -> String {
     let policy =
         format!("default-src 'none'; style-src 'unsafe-inline'; script-src '{SCRIPT_DIGEST}'");
     let markup = html! {
@@ -123,12 +124,12 @@ pub(crate) fn html_page(title: &str, body: &Markup) -> String {
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 meta http-equiv="Content-Security-Policy" content=(policy);
                 title { (title) }
-                style { (PreEscaped(STYLE)) }
+                style { (Html::from_already_escaped_const(STYLE)) }
             }
             body {
                 (shared_shapes())
                 (body)
-                script { (PreEscaped(SCRIPT)) }
+                script { (Html::from_already_escaped_const(SCRIPT)) }
             }
         }
     };
@@ -137,7 +138,7 @@ pub(crate) fn html_page(title: &str, body: &Markup) -> String {
 }
 
 /// Returns the head of arrows.
-fn shared_shapes() -> Markup {
+fn shared_shapes() -> Html {
     html! {
         svg.unseen aria-hidden="true" {
             defs {
@@ -150,7 +151,7 @@ fn shared_shapes() -> Markup {
 }
 
 /// Explains the terms of the tables, and links to the same results as JSON.
-fn footer(results_file: &str) -> Markup {
+fn footer(results_file: &str) -> Html {
     html! {
         footer.soft {
             p {
@@ -209,7 +210,7 @@ impl<'v> PageBudget<'v> {
     fn add_run_page(&mut self, name: &str, case: &ScenarioInfo, run: ShownRun<'_>) -> String {
         let path = format!("runs/{name}.html");
         let traces = format!("../traces/{name}");
-        let text = run::page(case, run, &traces, ("..", self.results_file), self.version);
+        let text = run::page(case, run, &traces, "..", self.results_file, self.version);
         self.files.extend(trace_files(name, run.explained()));
         self.files.push(ReportFile::new(&path, text));
         path

@@ -12,7 +12,7 @@ use crate::story::scene::{MAX_NODES, NodeStates};
 use crate::story::{Moment, MomentKind, Story};
 use interregnum_sim::outcome::Outcome;
 use layout::Layout;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -121,7 +121,7 @@ fn decisive_moment(shown: &Shown<'_>) -> usize {
     longest.or(moments.iter().position(|moment| moment.kind == MomentKind::Fault)).unwrap_or(0)
 }
 
-pub(super) fn player(shown: &Shown<'_>) -> Markup {
+pub(super) fn player(shown: &Shown<'_>) -> Html {
     let Shown { story, outcome, .. } = *shown;
     let nodes = story.shown_nodes(MAX_NODES);
     let current = decisive_moment(shown);
@@ -155,7 +155,7 @@ pub(super) fn player(shown: &Shown<'_>) -> Markup {
     }
 }
 
-fn words(moment: &Moment) -> Markup {
+fn words(moment: &Moment) -> Html {
     html! {
         (with_code(&moment.text()))
         @if moment.is_needed { " " span.fact { "← needed" } }
@@ -164,7 +164,7 @@ fn words(moment: &Moment) -> Markup {
     }
 }
 
-fn cluster(nodes: &[&NodeStates], scene: &Scene) -> Markup {
+fn cluster(nodes: &[&NodeStates], scene: &Scene) -> Html {
     let layout = Layout::of(nodes);
     html! {
         div.cluster.rows[layout.has_rows] style={ "height:" (layout.height_rem) "rem" } {

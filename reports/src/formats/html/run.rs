@@ -18,7 +18,7 @@ use interregnum_core::NodeId;
 use interregnum_sim::check::Highlight;
 use interregnum_sim::outcome::verdict::Verdict;
 use interregnum_sim::outcome::{Observed, Outcome, PropertyOutcome, Violation};
-use maud::{Markup, html};
+use maud::{Html, html};
 use std::collections::BTreeSet;
 
 /// The number of first events in the table of events.
@@ -32,7 +32,8 @@ pub(super) fn page(
     scenario: &ScenarioInfo,
     shown: ShownRun<'_>,
     traces: &str,
-    (report_folder, results_file): (&str, &str),
+    report_folder: &str,
+    results_file: &str,
     version: &str,
 ) -> String {
     let run = shown.run;
@@ -65,8 +66,8 @@ pub(super) fn article(
     shown: ShownRun<'_>,
     scenario: Option<&ScenarioInfo>,
     steps: &StepsLocation,
-    after_story: Option<Markup>,
-) -> Markup {
+    after_story: Option<Html>,
+) -> Html {
     let run = shown.run;
     let outcome = &shown.run.outcome;
     let class = match run.judgement.verdict {
@@ -105,9 +106,9 @@ pub(super) fn article(
             @if let StepsLocation::OtherPage(address) = steps {
                 p { a href=(address) { "Show the steps that led to the failure" } }
             }
-            @if let Some(shrunk) = &run.reduction {
-                @let heading = if explanation.reduced.is_some() { "To repeat the reduced run".to_owned() } else { shrunk.describe_size() };
-                (command(&heading, &run.shrunk_command(shrunk)))
+            @if let Some(reduced) = &run.reduction {
+                @let heading = if explanation.reduced.is_some() { "To repeat the reduced run".to_owned() } else { reduced.describe_size() };
+                (command(&heading, &run.reduced_command(reduced)))
             }
             @if explanation.reduced.is_none() { (command("To repeat this run", &run.replay)) }
             @if let Some(markup) = after_story { (markup) }
@@ -127,7 +128,7 @@ pub(super) fn article(
 }
 
 /// Says which property has failed, and how.
-pub(super) fn sentence(run: &KeptRun, explanation: &Explanation) -> Markup {
+pub(super) fn sentence(run: &KeptRun, explanation: &Explanation) -> Html {
     html! {
         @if let Some(violation) = &explanation.explained(run).outcome.violation {
             p.sentence { b { (with_code(&property_title(violation))) ": " } (with_code(&explanation.sentence)) "." }
@@ -136,7 +137,7 @@ pub(super) fn sentence(run: &KeptRun, explanation: &Explanation) -> Markup {
 }
 
 /// Shows the remarks on a failure. Without a story, it shows the steps if their addresses have a prefix.
-fn remarks(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Markup {
+fn remarks(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Html {
     let outcome = &explanation.explained(run).outcome;
     let Some(violation) = &outcome.violation else { return html! {} };
     html! {
@@ -154,7 +155,7 @@ fn remarks(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Ma
 
 /// Shows the parts of a failure that its story leaves out, and the definition of the property. The steps can fill
 /// several screens, so they follow the invariants.
-fn further_parts(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Markup {
+fn further_parts(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>) -> Html {
     let outcome = &explanation.explained(run).outcome;
     let Some(violation) = &outcome.violation else { return html! {} };
     html! {
@@ -174,7 +175,7 @@ fn further_parts(run: &KeptRun, explanation: &Explanation, prefix: Option<&str>)
     }
 }
 
-fn faults(explanation: &Explanation) -> Markup {
+fn faults(explanation: &Explanation) -> Html {
     html! {
         @if !explanation.faults.is_empty() {
             ul.faults aria-label="Faults" { @for fault in &explanation.faults { li { (fault) } } }
@@ -182,7 +183,7 @@ fn faults(explanation: &Explanation) -> Markup {
     }
 }
 
-fn leads(explanation: &Explanation, prefix: Option<&str>) -> Markup {
+fn leads(explanation: &Explanation, prefix: Option<&str>) -> Html {
     let marked = |text| spacetime::with_marked_names(text, &explanation.sentence);
     html! {
         @if !explanation.waits.is_empty() {
@@ -203,7 +204,7 @@ fn details(
     told: &Shown<'_>,
     scenario: Option<&ScenarioInfo>,
     steps: &StepsLocation,
-) -> Markup {
+) -> Html {
     let outcome = &run.outcome;
     let names = told.names;
     html! {
@@ -231,7 +232,7 @@ fn details(
 }
 
 /// Returns the badge of a run. If a scenario with a planted bug passes with a violation, it expects this violation.
-fn run_badge(run: &KeptRun, scenario: Option<&ScenarioInfo>) -> Markup {
+fn run_badge(run: &KeptRun, scenario: Option<&ScenarioInfo>) -> Html {
     let has_planted_bug = scenario.is_some_and(|scenario| scenario.mutant.is_some());
     table::text(&match run.judgement.verdict {
         Verdict::Passed if has_planted_bug && run.outcome.violation.is_some() => {
@@ -242,7 +243,7 @@ fn run_badge(run: &KeptRun, scenario: Option<&ScenarioInfo>) -> Markup {
 }
 
 /// Shows a command line that can be copied.
-fn command(heading: &str, line: &str) -> Markup {
+fn command(heading: &str, line: &str) -> Html {
     html! {
         details.again {
             summary { (heading) }
@@ -253,7 +254,7 @@ fn command(heading: &str, line: &str) -> Markup {
 }
 
 /// Returns a command line whose options and versions are not broken at a hyphen.
-fn command_words(command: &str) -> Markup {
+fn command_words(command: &str) -> Html {
     html! {
         @for (index, word) in command.split(' ').enumerate() {
             @if index > 0 { " " }
@@ -274,7 +275,7 @@ fn mentioned_properties<'o>(
 }
 
 /// Shows the time line as a table, for readers who cannot see the picture.
-pub(super) fn events_table(outcome: &Outcome, names: &NodeNames) -> Markup {
+pub(super) fn events_table(outcome: &Outcome, names: &NodeNames) -> Html {
     let (first, last) = first_and_last(outcome);
     let event_count = (outcome.highlights.len() as u64).saturating_add(outcome.highlights_left_out);
     let left_out = event_count - (first.len() + last.len()) as u64;
@@ -309,7 +310,7 @@ fn first_and_last(outcome: &Outcome) -> (&[Highlight], &[Highlight]) {
     (first, &events[after_gap.max(events.len().saturating_sub(LAST_EVENTS))..])
 }
 
-fn event_row(event: &Highlight, names: &NodeNames) -> Markup {
+fn event_row(event: &Highlight, names: &NodeNames) -> Html {
     html! {
         tr {
             td.n { (format_time(event.at_ns)) }

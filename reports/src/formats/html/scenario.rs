@@ -3,10 +3,12 @@
 use super::{PageBudget, ShownRun, answer, distributions, run, table};
 use crate::formatting::{format_count, format_number};
 use crate::results::summary::Conditions;
+use crate::tables::Layer;
+use crate::tables::Length;
 use crate::tables::{self, Section, Text};
 use crate::{KeptRun, ScenarioSummary};
 use interregnum_sim::outcome::verdict::Verdict;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The highest number of runs of one scenario that are shown in detail, because further ones rarely add anything.
 const MAX_RUNS_OF_SCENARIO: usize = 6;
@@ -20,7 +22,7 @@ pub(super) fn section(
     summary: &ScenarioSummary,
     budget: &mut PageBudget<'_>,
     is_only: bool,
-) -> Markup {
+) -> Html {
     let scenario = &summary.case;
     let has_violation = summary.runs_to_explain().any(|run| run.outcome.violation.is_some());
     let runs = shown_runs(summary);
@@ -71,7 +73,7 @@ pub(super) fn section(
     }
 }
 
-fn what_ran(summary: &ScenarioSummary) -> Markup {
+fn what_ran(summary: &ScenarioSummary) -> Html {
     let scenario = &summary.case;
     html! {
         dl {
@@ -88,7 +90,7 @@ fn what_ran(summary: &ScenarioSummary) -> Markup {
     }
 }
 
-fn settings_and_assumptions(summary: &ScenarioSummary, conditions: &Conditions) -> Markup {
+fn settings_and_assumptions(summary: &ScenarioSummary, conditions: &Conditions) -> Html {
     let pair_text = |(path, value): &(String, String)| {
         format!("{} {value}", path.trim_start_matches("settings."))
     };
@@ -123,26 +125,26 @@ fn settings_and_assumptions(summary: &ScenarioSummary, conditions: &Conditions) 
 }
 
 /// Shows the properties of the system. Those of its lower layers are folded, unless one of them has failed.
-fn invariants(summary: &ScenarioSummary) -> Markup {
+fn invariants(summary: &ScenarioSummary) -> Html {
     let lower = Vec::from_iter(
         summary.properties.iter().filter(|sum| summary.lower_properties.contains(&sum.total.id)),
     );
     html! {
         div.invariants {
-            @for section in &tables::proven_properties(summary, false) { (table::section(section)) }
+            @for section in &tables::proven_properties(summary, Layer::Own) { (table::section(section)) }
             @if !lower.is_empty() {
                 details open[lower.iter().any(|sum| sum.violated_runs > 0)] {
                     summary { "The properties of the lower layers: " (lower.len()) }
-                    @for section in &tables::proven_properties(summary, true) { (table::section(section)) }
+                    @for section in &tables::proven_properties(summary, Layer::Lower) { (table::section(section)) }
                 }
             }
-            @for note in &tables::untested(summary, false) { p.note { (table::text(note)) } }
+            @for note in &tables::untested(summary, Length::Full) { p.note { (table::text(note)) } }
         }
         @if summary.seeds.count == 1 { (distributions::all_measures(summary)) }
     }
 }
 
-fn counts_table(summary: &ScenarioSummary) -> Markup {
+fn counts_table(summary: &ScenarioSummary) -> Html {
     html! {
         @if !summary.counts.is_empty() {
             details {
@@ -176,8 +178,8 @@ fn runs_section(
     summary: &ScenarioSummary,
     runs: &[&KeptRun],
     budget: &mut PageBudget<'_>,
-    after_story: &mut Option<Markup>,
-) -> Markup {
+    after_story: &mut Option<Html>,
+) -> Html {
     let explained: Vec<_> =
         runs.iter().copied().take(budget.runs.min(MAX_RUNS_OF_SCENARIO)).collect();
     let did_not_pass = |run: &&KeptRun| run.judgement.verdict != Verdict::Passed;
@@ -235,7 +237,7 @@ fn runs_section(
     }
 }
 
-fn runs_table(summary: &ScenarioSummary, budget: &mut PageBudget<'_>) -> Markup {
+fn runs_table(summary: &ScenarioSummary, budget: &mut PageBudget<'_>) -> Html {
     if summary.runs < 2 {
         return html! {};
     }

@@ -1,14 +1,14 @@
 //! Shows the sections of a report on a page. The script makes long tables sortable, and adds a filter.
 
 use crate::tables::{Section, Text, Tone};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The most rows of a table.
 const MAX_ROWS: usize = 5_000;
 /// A longer detail, such as the definition of a property, is folded.
 const MAX_OPEN_DETAIL_CHARS: usize = 60;
 
-pub(super) fn section(section: &Section) -> Markup {
+pub(super) fn section(section: &Section) -> Html {
     let is_right =
         |column: usize| section.columns.get(column).is_some_and(|name| name.starts_with('>'));
     html! {
@@ -29,7 +29,7 @@ pub(super) fn section(section: &Section) -> Markup {
 }
 
 /// Shows a table that keeps its order. A column whose name begins with `>` is aligned to the right.
-pub(crate) fn plain(columns: &[impl AsRef<str>], rows: &[Vec<String>]) -> Markup {
+pub(crate) fn plain(columns: &[impl AsRef<str>], rows: &[Vec<String>]) -> Html {
     let is_right = |at: usize| columns.get(at).is_some_and(|name| name.as_ref().starts_with('>'));
     html! { div.scroll { table {
         thead { tr { @for (at, name) in columns.iter().enumerate() {
@@ -40,7 +40,7 @@ pub(crate) fn plain(columns: &[impl AsRef<str>], rows: &[Vec<String>]) -> Markup
 }
 
 /// Shows a section behind its title.
-pub(super) fn folded_section(whole: &Section) -> Markup {
+pub(super) fn folded_section(whole: &Section) -> Html {
     html! {
         @if !whole.is_empty() {
             details { summary { (whole.title) } (section(&Section { title: "", ..whole.clone() })) }
@@ -48,7 +48,7 @@ pub(super) fn folded_section(whole: &Section) -> Markup {
     }
 }
 
-pub(super) fn text(text: &Text) -> Markup {
+pub(super) fn text(text: &Text) -> Html {
     if text.detail.chars().count() > MAX_OPEN_DETAIL_CHARS {
         return folded(text);
     }
@@ -56,14 +56,14 @@ pub(super) fn text(text: &Text) -> Markup {
 }
 
 /// Like [`text`], but even a short detail is folded.
-pub(super) fn folded(text: &Text) -> Markup {
+pub(super) fn folded(text: &Text) -> Html {
     html! {
         @if text.detail.is_empty() { (head(text)) }
         @else { details.definition { summary { (head(text)) } span.formula { (text.detail) } } }
     }
 }
 
-fn head(text: &Text) -> Markup {
+fn head(text: &Text) -> Html {
     let linked = html! { @if let Some(link) = &text.link { a href=(link) { (text.text) } } @else { (with_code(&text.text)) } };
     let class = |tone| match tone {
         Tone::Good => "badge passed",
@@ -77,7 +77,7 @@ fn head(text: &Text) -> Markup {
 }
 
 /// Formats the words between backticks as code. A text with a single backtick stays as it is.
-pub(crate) fn with_code(text: &str) -> Markup {
+pub(crate) fn with_code(text: &str) -> Html {
     if !text.matches('`').count().is_multiple_of(2) {
         return html! { (text) };
     }

@@ -25,7 +25,7 @@ fn violation() -> Violation {
         nodes: vec![0, 200],
         faults: vec![HOSTILE.to_owned()],
         broken: Some(HOSTILE.to_owned()),
-        shows_planted: false,
+        ..Violation::default()
     }
 }
 
@@ -46,6 +46,7 @@ fn outcome(seed: u64, highlights: u64) -> Outcome {
         node: (!n.is_multiple_of(3)).then_some(u8::try_from(n % 7).unwrap()),
         kind: kinds[usize::try_from(n).unwrap() % kinds.len()],
         what: HOSTILE.to_owned(),
+        fault: None,
     };
     Outcome {
         seed,
@@ -73,7 +74,7 @@ fn outcome(seed: u64, highlights: u64) -> Outcome {
             at_ns: 7,
             what: HOSTILE.to_owned(),
             ends_claims: true,
-            kinds: Vec::new(),
+            ..Caveat::default()
         }],
         ..test_data::outcome(seed, Observed::Violated, 0)
     }
@@ -82,7 +83,13 @@ fn outcome(seed: u64, highlights: u64) -> Outcome {
 fn lane() -> RoleLane {
     let term = |from_ns| {
         let ended = Some((from_ns / 2, HOSTILE.to_owned()));
-        HolderTerm { who: HOSTILE.to_owned(), from_ns, ended }
+        HolderTerm {
+            who: HOSTILE.to_owned(),
+            node: None,
+            detail: Some(HOSTILE.to_owned()),
+            from_ns,
+            ended,
+        }
     };
     let stretch = |from_ns, to_ns| LanePeriod { from_ns, to_ns, what: HOSTILE.to_owned() };
     RoleLane {
@@ -90,6 +97,7 @@ fn lane() -> RoleLane {
         verb: HOSTILE.to_owned(),
         terms: [7, 0, u64::MAX].map(term).into(),
         stretches: vec![stretch(5, 6), stretch(u64::MAX, 0)],
+        is_of_lower_layer: false,
     }
 }
 
@@ -161,6 +169,7 @@ fn the_table_shows_omitted_events_between_the_others() {
         node: Some(1),
         kind,
         what: what.to_owned(),
+        fault: None,
     };
     let mut run = outcome(1, 0);
     run.highlights_left_out = 1_234;
@@ -206,7 +215,7 @@ fn no_link_is_broken() {
     let mut summary = test_data::summary("t", 1, &[outcome]);
     summary.kept[0].recording = Some(test_data::recording(10));
     let summaries = vec![summary; MAX_SCENARIOS + 5];
-    let files = crate::documents::of_run(&CommandResults::of(&summaries), "1.0.0").unwrap();
+    let files = crate::documents::of_run(&CommandResults::of(&summaries), None, "1.0.0").unwrap();
     let index = &files.last().unwrap().text;
     assert!(index.contains("5 more scenarios did not pass"));
     let section = index.split("href=\"#s").skip(1).map(|rest| rest.split('"').next().unwrap());
@@ -290,11 +299,12 @@ fn the_smallest_scenario_comes_first() {
     violation.formula = "Z0 holds even then".to_owned();
     let mut run = test_data::summary("t", 1, &[outcome]).kept.remove(0);
     let fault = |dice| format!(r#"{{"at":"2s","dice":{dice},"crash":{{"target":"all"}}}}"#);
-    run.reduction = Some(crate::ShrunkScenario {
+    run.reduction = Some(crate::ReducedScenario {
         file: "it's/small.json".to_owned(),
         faults: vec![fault(12), fault(3)],
         targets: vec!["fault 12: crash on {n1}".to_owned(), String::new()],
-        shows: format!("Z5{}", interregnum_sim::outcome::stored_text::STOPPED_AT_BUDGET),
+        shows: "Z5".to_owned(),
+        stopped_early: true,
         planned: 30,
     });
     let page = run::article(ShownRun::new(&run, None), None, &StepsLocation::NotRecorded, None)
@@ -320,7 +330,7 @@ fn verdict_texts(results: &CommandResults<'_>) -> [String; 3] {
         let (_, rest) = page.split_once(&format!("<{tag}>")).unwrap();
         rest.split_once(&format!("</{tag}>")).unwrap().0.to_owned()
     };
-    let summary = crate::github::summary(results, "1.0.0", crate::github::MAX_SUMMARY_BYTES);
+    let summary = crate::github::summary(results, None, "1.0.0", crate::github::MAX_SUMMARY_BYTES);
     [content_of("title"), content_of("h1"), summary.lines().next().unwrap().to_owned()]
 }
 

@@ -31,7 +31,7 @@ fn run_with_lines(lines: u64, process: impl Fn(u64) -> String) -> KeptRun {
 fn files_of(run: &KeptRun) -> Vec<ReportFile> {
     let mut summary = test_data::summary("t", 1, &[test_data::outcome(1, Observed::Violated, 1)]);
     summary.kept = vec![run.clone()];
-    documents::of_run(&CommandResults::of(&[summary]), "1.0.0").unwrap()
+    documents::of_run(&CommandResults::of(&[summary]), None, "1.0.0").unwrap()
 }
 
 /// Returns the size of all reports on a run, and the note on its page about data that was left out.

@@ -3,16 +3,17 @@
 use super::TerminalStyle;
 use super::story::{self, BUG_MARK};
 use crate::explanation::{Explanation, Step};
+use crate::failure::kept_run::Replayer;
 use crate::formatting::{
     format_count, format_instant, format_time, observed_text, property_id, property_title,
 };
 use crate::story::node_names::node_in;
 use crate::story::values::tokens;
+use crate::tables::Length;
 use crate::tables::reasons;
 use crate::{KeptRun, ScenarioSummary};
 use interregnum_core::NodeId;
 use interregnum_sim::outcome::Observed;
-use interregnum_sim::outcome::stored_text::Replayer;
 use interregnum_sim::outcome::verdict::Verdict;
 use std::fmt::Write;
 
@@ -61,7 +62,7 @@ pub fn explanation(style: TerminalStyle, run: &KeptRun, explanation: &Explanatio
     let Explanation { story: Some(story), is_told_by_story: true, .. } = explanation else {
         return detailed_explanation(style, run, explanation);
     };
-    let mut text = headline(style, run, explanation, false);
+    let mut text = headline(style, run, explanation, Length::Brief);
     // A replayed history has no story with its faults.
     if story.nodes.is_empty() {
         for fault in &explanation.faults {
@@ -99,7 +100,7 @@ fn headline(
     style: TerminalStyle,
     run: &KeptRun,
     explanation: &Explanation,
-    is_detailed: bool,
+    length: Length,
 ) -> String {
     let Some(violation) = &explanation.explained(run).outcome.violation else {
         return String::new();
@@ -108,7 +109,7 @@ fn headline(
     let sentence = format!("{name}: {}", style.printable(&explanation.sentence));
     let mut text = style.wrapped("", 2, &sentence);
     let mut remarks = Vec::new();
-    if is_detailed && violation.has_definition() {
+    if length == Length::Full && violation.has_definition() {
         remarks.push(format!("Definition: {}", violation.formula));
     }
     remarks.extend(explanation.describe_reduction(run));
@@ -118,7 +119,7 @@ fn headline(
         .iter()
         .flat_map(|story| &story.moments)
         .any(|moment| tokens(&moment.what).any(|token| node_in(token).is_some()));
-    if is_detailed || has_numbers {
+    if length == Length::Full || has_numbers {
         remarks.extend(explanation.node_names.legend());
     }
     for remark in remarks {
@@ -138,7 +139,7 @@ pub fn detailed_explanation(
     run: &KeptRun,
     explanation: &Explanation,
 ) -> String {
-    let mut text = headline(style, run, explanation, true);
+    let mut text = headline(style, run, explanation, Length::Full);
     if text.is_empty() {
         return text;
     }
@@ -239,12 +240,12 @@ pub(super) fn verdict_and_commands(
     let mut text =
         style.wrapped("", 2, &format!("{verdict}: {}  {seed}", style.printable(&headline)));
     text.extend(reasons.map(|reason| style.wrapped("  ", 4, &style.printable(&reason))));
-    if let Some(shrunk) = &run.reduction {
-        let command = style.printable(&run.shrunk_command(shrunk));
+    if let Some(reduced) = &run.reduction {
+        let command = style.printable(&run.reduced_command(reduced));
         let heading = if is_reduced {
             "To repeat the reduced run".to_owned()
         } else {
-            shrunk.describe_size()
+            reduced.describe_size()
         };
         let _ = writeln!(text, "  {heading}:\n{}", style.cyan(command));
     }

@@ -19,11 +19,13 @@ mod trace;
 #[cfg(feature = "command")]
 pub use audit::audit;
 pub(crate) use failure::failure_in;
-pub use failure::{explained_failure, explanation, failure, short_failure};
+pub use failure::{
+    detailed_explanation, explained_failure, explanation, failure, hint_at_details, short_failure,
+};
 #[cfg(feature = "command")]
-pub use overview::{Verbosity, campaign, fuzz, overview, overview_parts};
+pub use overview::{Verbosity, campaign, changes_since, fuzz, overview, overview_parts};
 #[cfg(feature = "command")]
-pub use run::{brief_summary, short_summary, summary};
+pub use run::{brief_summary, short_summary, summary, summary_among_others, whole_story};
 #[cfg(feature = "command")]
 pub use table::table;
 pub use trace::{trace_header, trace_line};
@@ -126,9 +128,6 @@ impl TerminalStyle {
         printable_text(text).replace("##[", "##·[")
     }
 }
-
-#[cfg(feature = "command")]
-pub use crate::compat::terminal::*;
 
 #[cfg(test)]
 mod tests {

@@ -67,14 +67,15 @@ pub fn changes_since(
 #[must_use]
 pub fn fuzz(style: TerminalStyle, results: &CampaignResults, out: &Path, quiet: bool) -> String {
     let verbosity = if quiet { Verbosity::Quiet } else { Verbosity::Normal };
-    campaign(style, (results, &Course::default()), out, verbosity)
+    campaign(style, results, &Course::default(), out, verbosity)
 }
 
 /// Like [`fuzz`], with the course of the campaign. The last line is the verdict.
 #[must_use]
 pub fn campaign(
     style: TerminalStyle,
-    (campaign, course): (&CampaignResults, &Course),
+    campaign: &CampaignResults,
+    course: &Course,
     out: &Path,
     verbosity: Verbosity,
 ) -> String {
@@ -82,8 +83,7 @@ pub fn campaign(
         return String::new();
     }
     let doubts = campaign.doubts();
-    let overview =
-        Overview::of_campaign(&campaign.command_results(&doubts), (campaign, course), out);
+    let overview = Overview::of_campaign(&campaign.command_results(&doubts), campaign, course, out);
     let mut text = tables(style, &overview, verbosity);
     text.extend(campaign.findings.iter().map(|finding| finding_text(style, finding, out) + "\n"));
     let unrun = describe_unrun_scenarios(campaign);

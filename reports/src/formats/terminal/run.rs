@@ -10,11 +10,12 @@ use crate::explanation::{Explanation, NodeNames};
 use crate::formatting::{format_count, format_number, format_time};
 use crate::story::node_names::fold_runs_of_nodes;
 use crate::story::words::totals;
+use crate::tables::Length;
 use crate::tables::overview::describe_held;
 use crate::tables::{self, Text, Tone};
 use crate::{KeptRun, ScenarioSummary};
 use interregnum_sim::check::Finding;
-use interregnum_sim::outcome::stored_text::kind_named;
+use interregnum_sim::cluster::event::EventKind;
 use interregnum_sim::outcome::verdict::Verdict;
 use interregnum_sim::outcome::{ListedFault, Outcome};
 use std::fmt::Write;
@@ -58,7 +59,7 @@ pub fn summary(style: TerminalStyle, summary: &ScenarioSummary) -> String {
             write_result_counts(style, summary, &mut text);
         }
     }
-    text + &ending(style, summary, true)
+    text + &ending(style, summary, Length::Full)
 }
 
 /// Prints the story of the only run or the distributions of many, and then the verdict. A pass fits on one screen.
@@ -94,7 +95,7 @@ fn brief_within(
     let mut end = String::new();
     if !has_violation {
         end.extend(distributions(style, summary).split_inclusive('\n').take(measure_rows));
-        for note in tables::untested(summary, true) {
+        for note in tables::untested(summary, Length::Brief) {
             end += &style.wrapped("  ", 4, &style.signed(&note));
         }
     } else {
@@ -105,7 +106,7 @@ fn brief_within(
     if summary.runs > 1 && summary.passed < summary.runs {
         write_result_counts(style, summary, &mut end);
     }
-    end += &ending(style, summary, false);
+    end += &ending(style, summary, Length::Brief);
     let room = max_rows.saturating_sub(heading.lines().count() + end.lines().count());
     let story = story_of(style, summary, room);
     // The axis of a time line sets itself apart.
@@ -124,7 +125,9 @@ fn story_of(style: TerminalStyle, summary: &ScenarioSummary, max_rows: usize) ->
     let notes = story::notes(style, story);
     let rows_of = |moment: &_| story::moment(style, story, moment).lines().count();
     let story_rows = story.moments.iter().map(rows_of).sum::<usize>();
-    let draw = |rows| time_line(style, story, &run.outcome, &summary.node_names, rows);
+    let draw = |(max_nodes, max_lanes)| {
+        time_line(style, story, &run.outcome, &summary.node_names, max_nodes, max_lanes)
+    };
     let whole = draw(ALL_ROWS);
     let is_cramped = whole.lines().count() + story_rows.min(FAIR_STORY_ROWS) > max_rows;
     text += &if is_cramped { draw(FEW_ROWS) } else { whole };
@@ -145,9 +148,9 @@ fn story_of(style: TerminalStyle, summary: &ScenarioSummary, max_rows: usize) ->
 }
 
 /// Prints the failures, or else the verdict.
-fn ending(style: TerminalStyle, summary: &ScenarioSummary, is_detailed: bool) -> String {
+fn ending(style: TerminalStyle, summary: &ScenarioSummary, length: Length) -> String {
     if summary.runs_to_explain().next().is_some() {
-        return failures(style, summary, is_detailed);
+        return failures(style, summary, length);
     }
     let verdict = scenario_verdict(style, summary);
     let runs = format_count(summary.runs, "run");
@@ -200,7 +203,7 @@ fn heading_lines(style: TerminalStyle, summary: &ScenarioSummary) -> String {
 
 fn describe_system(summary: &ScenarioSummary) -> String {
     match &summary.case.mutant {
-        Some(mutant) => format!("planted bug {mutant}"),
+        Some(planted_bug) => format!("planted bug {planted_bug}"),
         None => summary.case.system.clone(),
     }
 }
@@ -248,7 +251,7 @@ fn write_listed_faults(
 
 fn write_counts(style: TerminalStyle, summary: &ScenarioSummary, text: &mut String) {
     // Kinds of events and probes are left out here. They are in the JSON output.
-    let is_event = |name: &str| kind_named(name).is_some();
+    let is_event = |name: &str| EventKind::named(name).is_some();
     let counts =
         summary.counts.iter().filter(|(name, _)| !is_event(name) && !name.starts_with("probe:"));
     let counts = counts.map(|(name, count)| (name.as_str(), format_number(*count)));
@@ -257,7 +260,7 @@ fn write_counts(style: TerminalStyle, summary: &ScenarioSummary, text: &mut Stri
 
 /// Prints the last rows of the system's own tables for the only run.
 fn write_system_tables(style: TerminalStyle, outcome: &Outcome, text: &mut String) {
-    for system_table in outcome.tables_of_checks() {
+    for system_table in outcome.tables.iter() {
         let columns: Vec<_> =
             system_table.columns.iter().map(|column| style.printable(column)).collect();
         let columns: Vec<_> = columns.iter().map(String::as_str).collect();
@@ -307,7 +310,7 @@ fn write_result_counts(style: TerminalStyle, summary: &ScenarioSummary, text: &m
 }
 
 /// Prints the failures, and explains the first of each property. The last line is a command line.
-fn failures(style: TerminalStyle, summary: &ScenarioSummary, is_detailed: bool) -> String {
+fn failures(style: TerminalStyle, summary: &ScenarioSummary, length: Length) -> String {
     let mut text = String::new();
     let mut explained: Vec<_> = summary.runs_to_explain().collect();
     explained.sort_by_key(|run| summary.explanation(run).is_none());
@@ -336,7 +339,7 @@ fn failures(style: TerminalStyle, summary: &ScenarioSummary, is_detailed: bool) 
             continue;
         }
         let known = explanation_in(summary, run);
-        if is_detailed {
+        if length == Length::Full {
             text += &detailed_explanation(style, run, &known);
         } else {
             text += &explanation(style, run, &known);

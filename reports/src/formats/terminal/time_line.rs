@@ -96,7 +96,8 @@ pub(super) fn time_line(
     story: &Story,
     outcome: &Outcome,
     names: &NodeNames,
-    (max_nodes, max_lanes): (usize, usize),
+    max_nodes: usize,
+    max_lanes: usize,
 ) -> String {
     let count = usize::from(style.width).saturating_sub(MAX_NAME_CHARS + 8).clamp(20, MAX_COLUMNS);
     let axis = Axis { count, column_ns: outcome.virtual_ns.div_ceil(count as u64).max(1) };
@@ -231,7 +232,7 @@ fn lane_row(axis: Axis, lane: &RoleLane, names: &NodeNames) -> Vec<char> {
         if columns.start > 0 && holders[columns.start - 1].is_some() {
             cells[columns.start] = HANDED_OVER;
         }
-        let Some(node) = lane.terms[index].node() else { continue };
+        let Some(node) = lane.terms[index].node else { continue };
         let label = Vec::from_iter(format!(" {} ", names.of_node(NodeId(node))).chars());
         if label.len() < columns.len() {
             cells[columns.start + 1..][..label.len()].copy_from_slice(&label);

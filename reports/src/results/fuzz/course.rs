@@ -25,7 +25,7 @@ pub struct Course {
 
 impl Course {
     /// Adds a run of `system`. `runs` is the number of runs so far.
-    pub fn add_run(&mut self, (second, runs): (u64, u64), system: &str, outcome: &Outcome) {
+    pub fn add_run(&mut self, second: u64, runs: u64, system: &str, outcome: &Outcome) {
         for property in outcome.properties.iter().filter(|property| property.exercised > 0) {
             self.properties.entry(format!("{system} {}", property.id)).or_insert(second);
         }
@@ -123,7 +123,7 @@ mod tests {
                 if second == probe_at {
                     outcome.counts.insert("probe:rare".to_owned(), 1);
                 }
-                course.add_run((second, 10 * second), "toy", &outcome);
+                course.add_run(second, 10 * second, "toy", &outcome);
             }
             course
         };

@@ -1,4 +1,4 @@
-//! Lists findings beyond the first [`MAX_FINDINGS`](super::MAX_FINDINGS). They are not shrunk and have no page. A
+//! Lists findings beyond the first [`MAX_FINDINGS`](super::MAX_FINDINGS). They are not reduced and have no page. A
 //! file contains one line for each.
 
 use super::FoundBug;
@@ -29,6 +29,9 @@ pub struct FurtherFinding {
     /// The hash of the finding's signature, because two findings may have the same short name.
     #[serde(with = "as_text")]
     pub hash: Fingerprint,
+    /// True if its scenario was stored in a folder with its id. Versions up to 0.1.6 stored none.
+    #[serde(default)]
+    pub has_folder: bool,
 }
 
 impl FurtherFinding {
@@ -43,6 +46,7 @@ impl FurtherFinding {
             what: shortened(reason, MAX_CHARS).unwrap_or(reason).to_owned(),
             replay: record.replay.to_owned(),
             hash: hash(signature),
+            has_folder: true,
         }
     }
 }
@@ -56,6 +60,7 @@ impl From<&FoundBug> for FurtherFinding {
             what: shortened(&finding.what, MAX_CHARS).unwrap_or(&finding.what).to_owned(),
             replay: finding.replay.clone(),
             hash: hash(&finding.signature),
+            has_folder: true,
         }
     }
 }

@@ -140,7 +140,7 @@ fn assumptions(tolerance: &Tolerance) -> Vec<String> {
 
 fn kinds_beyond(scenario: &Scenario, tolerated: &[ChaosKind]) -> Vec<String> {
     let mut kinds = BTreeSet::new();
-    for fault in scenario.faults.iter().filter(|fault| fault.named_kind().is_none()) {
+    for fault in scenario.faults.iter().filter(|fault| fault.special_kind().is_none()) {
         kinds.extend(fault.chaos_kind().filter(|kind| !tolerated.contains(kind)));
     }
     kinds.extend(&scenario.beyond);

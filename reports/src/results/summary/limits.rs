@@ -3,10 +3,10 @@
 use super::ScenarioSummary;
 use crate::KeptRun;
 use crate::results::distribution::Distribution;
-use interregnum_sim::internal::{MEASURES, Topic};
+use interregnum_sim::measure::table::{MEASURES, Topic};
 use interregnum_sim::outcome::verdict::Verdict;
 use interregnum_sim::scenario::Scenario;
-use interregnum_sim::scenario::internal::{Amount, Bound};
+use interregnum_sim::scenario::{Amount, Bound};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
@@ -62,6 +62,10 @@ impl MeasureLimit {
 }
 
 impl ScenarioSummary {
+    pub(crate) fn breaks_limit_of(&self, distribution: &Distribution) -> bool {
+        self.limit_of(distribution).is_some_and(|limit| limit.is_broken_by(distribution.worst))
+    }
+
     pub(crate) fn limit_of(&self, distribution: &Distribution) -> Option<&MeasureLimit> {
         self.limits.iter().find(|limit| distribution.name.as_ref() == Some(&limit.name))
     }
@@ -96,7 +100,7 @@ impl ScenarioSummary {
         if run.judgement.verdict != Verdict::Failed || run.outcome.violation.is_some() {
             return None;
         }
-        let measures = run.outcome.measures()?;
+        let measures = run.outcome.measures.as_ref()?;
         let is_broken = |limit: &&MeasureLimit| {
             measures.get(&limit.name).is_some_and(|reading| limit.is_broken_by(reading.value))
         };

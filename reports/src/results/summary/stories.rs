@@ -6,8 +6,8 @@ use crate::explanation::NodeNames;
 use crate::formatting::format_time;
 use crate::results::distribution::{Distribution, Sample};
 use crate::story::Story;
-use interregnum_sim::internal::Chronicle;
 use interregnum_sim::outcome::Outcome;
+use interregnum_sim::record::chronicle::Chronicle;
 use interregnum_sim::registry::AnySystem;
 
 #[doc(hidden)]
@@ -17,7 +17,7 @@ impl ScenarioSummary {
     #[doc(hidden)]
     pub fn of_system(self, system: &dyn AnySystem) -> Self {
         let lower = system.lower_properties().into_iter().map(|property| property.id.to_owned());
-        let node_names = NodeNames::of(&system.node_kinds());
+        let node_names = NodeNames::of(system.description().node_kinds);
         Self { node_names, lower_properties: lower.collect(), ..self }
     }
 

@@ -1,6 +1,6 @@
 //! The field `chaos`: random faults.
 
-use super::{AnyKind, ChaosKind};
+use super::ChaosKind;
 use crate::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -21,8 +21,28 @@ pub struct Chaos {
     pub settings: ChaosSettings,
     /// The kinds of faults to choose from. By default, all kinds that apply to the system.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Option<Vec<AnyKind>>")]
     pub kinds: Option<Vec<ChaosKind>>,
+    /// If true, faults of sockets, the store and replies occur only if `kinds` lists them.
+    #[serde(default, skip_serializing_if = "crate::is_default")]
+    pub exact: bool,
+    /// Stored findings contain this field if `"nodes": 5` or `"rate_ppm": 0` must not be drawn.
+    #[serde(default, skip_serializing_if = "crate::is_default")]
+    pub(crate) keeps_defaults: bool,
+}
+
+impl Chaos {
+    /// Returns random faults of all kinds that the system claims to survive.
+    #[must_use]
+    pub const fn lasting(lasts: Duration) -> Self {
+        let (limits, settings) = (ChaosLimits::Tolerated, ChaosSettings::Fixed);
+        Self { lasts, limits, settings, kinds: None, exact: false, keeps_defaults: false }
+    }
+
+    /// Returns the special kinds that `kinds` lists.
+    #[must_use]
+    pub fn special_kinds(&self) -> Vec<ChaosKind> {
+        self.kinds.iter().flatten().copied().filter(|kind| kind.is_special()).collect()
+    }
 }
 
 /// The source of the settings of a run with random faults.

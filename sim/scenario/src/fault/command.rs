@@ -1,56 +1,34 @@
 //! The commands that users bring for real programs, such as a check or the task of an operator.
 //!
-//! The start of one is a fault, so that it can wait for a seam, and so that a reduction can remove it. Its carrier has the name of
-//! the command in the place of a peer.
+//! The start of one is a fault, so that it can wait for a seam, and so that a reduction can remove it.
 
-use super::named_fields::LinkShare;
-use super::{Fault, NamedKind};
-use crate::{Ratio, Target};
+use super::{Fault, FaultKind};
+use crate::Target;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The start of a command.
-#[derive(Clone, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct CommandStart {
+pub struct CommandStart {
     /// The name of an executable in a folder of commands.
-    name: String,
+    pub name: String,
     /// The nodes of which one runs it. By default, those that have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    target: Option<Target>,
-}
-
-impl From<CommandStart> for LinkShare {
-    fn from(CommandStart { name, target }: CommandStart) -> Self {
-        Self { target, peer: Some(Target::Named(name)), ratio: Ratio::ONE }
-    }
-}
-
-impl From<LinkShare> for CommandStart {
-    fn from(LinkShare { target, peer, .. }: LinkShare) -> Self {
-        match peer {
-            Some(Target::Named(name)) => Self { name, target },
-            _ => Self { name: String::new(), target },
-        }
-    }
+    pub target: Option<Target>,
 }
 
 impl Fault {
     /// Starts a command on one of the nodes that have it.
     #[must_use]
     pub fn command(name: &str) -> Self {
-        let mut fault = Self::default();
-        let start = CommandStart { name: name.to_owned(), target: None };
-        fault.set_named(NamedKind::Command, start.into());
-        fault
+        FaultKind::Command(CommandStart { name: name.to_owned(), target: None }).into()
     }
 
     /// Returns the name of the command that this fault starts.
     #[must_use]
     pub fn command_name(&self) -> Option<&str> {
-        let peer = self.loss.as_ref()?.only.as_ref()?.peer.as_ref()?;
-        let Target::Named(name) = peer else { return None };
-        (self.named_kind() == Some(NamedKind::Command)).then_some(name)
+        if let FaultKind::Command(start) = &self.kind { Some(&start.name) } else { None }
     }
 }
 

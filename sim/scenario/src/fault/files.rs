@@ -1,6 +1,6 @@
 //! Faults that concern some files of a real program. In a scenario, their target has the form `{"files": {"on": ...}}`.
 
-use super::Fault;
+use super::{Fault, FaultKind};
 use crate::Target;
 use glob::{MatchOptions, Pattern};
 use serde::{Deserialize, Serialize};
@@ -165,7 +165,7 @@ impl Fault {
     /// Returns the target of the fault, if it concerns files.
     #[must_use]
     pub fn file_target(&self) -> Option<FileTarget> {
-        FileTarget::of(self.fault_kind()?.target()?)
+        FileTarget::of(self.kind.target()?)
     }
 
     /// Returns the fault with the nodes of its [`FileTarget`] as its target.
@@ -182,7 +182,7 @@ impl Fault {
 
     #[track_caller]
     fn with_file_target(mut self, edit: impl FnOnce(&mut FileTarget)) -> Self {
-        let kind = self.kind_name();
+        let kind = self.field();
         let Some(target) = self.target_with_files() else {
             panic!("a fault of the kind `{kind}` concerns no files");
         };
@@ -200,24 +200,20 @@ impl Fault {
 
     /// Returns the target if the kind stops processes or affects disks.
     fn target_with_files(&mut self) -> Option<&mut Target> {
-        let targets = [
-            self.crash.as_mut().map(|it| &mut it.target),
-            self.pause.as_mut().map(|it| &mut it.target),
-            self.power_loss.as_mut().map(|it| &mut it.target),
-            self.torn_write.as_mut().map(|it| &mut it.target),
-            self.rot.as_mut().map(|it| &mut it.target),
-            self.bad_sector.as_mut().map(|it| &mut it.target),
-            self.disk_error.as_mut().map(|it| &mut it.target),
-            self.full_disk.as_mut().map(|it| &mut it.target),
-            self.slow_disk.as_mut().map(|it| &mut it.target),
-            self.hung_disk.as_mut().map(|it| &mut it.target),
-            self.dead_disk.as_mut().map(|it| &mut it.target),
-            self.blank_disk.as_mut().map(|it| &mut it.target),
-            self.lost_write.as_mut().map(|it| &mut it.target),
-            self.misdirected_write.as_mut().map(|it| &mut it.target),
-            self.stale_read.as_mut().map(|it| &mut it.target),
-        ];
-        targets.into_iter().flatten().next()
+        use FaultKind::*;
+        Some(match &mut self.kind {
+            Crash(crash) => &mut crash.target,
+            Pause(pause) => &mut pause.target,
+            PowerLoss(loss) => &mut loss.target,
+            TornWrite(torn) => &mut torn.target,
+            Rot(records) | BadSector(records) => &mut records.target,
+            DiskError(errors) => &mut errors.target,
+            FullDisk(disks) | BlankDisk(disks) => &mut disks.target,
+            SlowDisk(slow) => &mut slow.target,
+            HungDisk(disks) | DeadDisk(disks) => &mut disks.target,
+            LostWrite(disks) | MisdirectedWrite(disks) | StaleRead(disks) => &mut disks.target,
+            _ => return None,
+        })
     }
 }
 

@@ -1,6 +1,6 @@
 //! Faults of messages: loss, duplication and delay.
 
-use crate::{Delay, Ratio, Target};
+use crate::{Bandwidth, Delay, Duration, Ratio, Target};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -99,6 +99,20 @@ pub struct CloggedLinks {
     pub only: Option<MessageFilter>,
 }
 
+/// Links between nodes that have a low bandwidth.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ThrottledLinks {
+    /// The rate at which each node sends all affected messages together.
+    pub bandwidth: Bandwidth,
+    /// Affect only messages to or from these nodes. By default, all messages between nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub target: Option<Target>,
+    /// A further filter for the messages. By default, there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub only: Option<MessageFilter>,
+}
+
 /// Nodes that are slow: their messages and their disk operations take longer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -108,4 +122,8 @@ pub struct SlowNodes {
     /// The factor by which everything takes longer.
     #[schemars(range(min = 2, max = 10_000))]
     pub times: u16,
+    /// The time that the nodes also need for each message and call, one after the other. So the more clients call them,
+    /// the slower they are.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub per_message: Option<Duration>,
 }

@@ -1,6 +1,6 @@
 //! Faults of processes, and power failures of nodes.
 
-use super::{Fault, NamedKind};
+use super::{ChaosKind, Fault};
 use crate::Target;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -46,20 +46,16 @@ pub struct Pause {
 }
 
 impl Fault {
-    /// The name of [`NamedKind::SignalTerm`].
-    /// The text is not `sigterm`, because a protocol may have messages of that name.
-    pub const SIGTERM: &str = NamedKind::SignalTerm.name();
-
     /// Returns a fault that sends `SIGTERM` to the real programs of `target`, and `SIGKILL` to those that still run ten seconds
     /// later. A program starts again when it has ended and the fault is over.
     #[must_use]
     pub fn sigterm(target: Target) -> Self {
-        NamedKind::SignalTerm.on(target, 100)
+        Self::special(ChaosKind::SignalTerm, target, 100)
     }
 
-    /// Returns true for a fault of [`Self::sigterm`].
+    /// Returns a fault that lets single threads of the real programs of `target` rest, while the others go on.
     #[must_use]
-    pub fn is_sigterm(&self) -> bool {
-        self.named_kind() == Some(NamedKind::SignalTerm)
+    pub fn thread_rests(target: Target) -> Self {
+        Self::special(ChaosKind::ThreadRests, target, 100)
     }
 }

@@ -38,7 +38,7 @@ pub fn seams_with(own: &[&'static str]) -> Vec<&'static str> {
 #[schemars(rename = "When")] // The name in `scenario fields`.
 #[doc(alias = "failpoint")]
 pub struct SeamTrigger {
-    /// The name of the seam: `write`, `sync`, `start`, `send`, `reply`, or one that the system defines.
+    /// The name of the seam: `write`, `sync`, `start`, `send`, `reply`, `first-start`, or one that the system defines.
     pub seam: String,
     /// Decides if the fault begins just before or just after the seam.
     #[serde(default)]
@@ -50,6 +50,9 @@ pub struct SeamTrigger {
     /// The longest time to wait for the seam. By default, until the calm phase.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub within: Option<Duration>,
+    /// The processes of which one must reach the seam. The fault then hits its own targets, whichever process that was.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reached_by: Option<Target>,
 }
 
 /// A side of a seam.
@@ -63,11 +66,11 @@ pub enum SeamSide {
     After,
 }
 
-pub(super) const fn first() -> u32 {
+const fn first() -> u32 {
     1
 }
 
-pub(super) const fn is_first(nth: &u32) -> bool {
+const fn is_first(nth: &u32) -> bool {
     *nth == 1
 }
 

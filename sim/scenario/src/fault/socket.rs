@@ -1,6 +1,6 @@
 //! Faults that only programs with sockets can meet.
 
-use super::{Fault, NamedKind};
+use super::{ChaosKind, Fault};
 use crate::Target;
 
 /// A fault of the sockets of a program. The machine asks for it, as a service does for its own faults.
@@ -25,25 +25,27 @@ impl SocketFault {
         self.kind().name()
     }
 
-    const fn kind(self) -> NamedKind {
+    /// Returns the same fault as a kind.
+    #[must_use]
+    pub const fn kind(self) -> ChaosKind {
         match self {
-            Self::TcpReset => NamedKind::TcpReset,
-            Self::NewAddress => NamedKind::NewAddress,
-            Self::NoDescriptors => NamedKind::NoDescriptors,
+            Self::TcpReset => ChaosKind::TcpReset,
+            Self::NewAddress => ChaosKind::NewAddress,
+            Self::NoDescriptors => ChaosKind::NoDescriptors,
         }
     }
 
-    /// Returns the fault that has this class.
+    /// Returns `None` if the kind is no fault of sockets.
     #[must_use]
-    pub fn of_class(class: &str) -> Option<Self> {
-        Self::ALL.iter().copied().find(|fault| fault.class() == class)
+    pub fn of(kind: ChaosKind) -> Option<Self> {
+        Self::ALL.iter().copied().find(|fault| fault.kind() == kind)
     }
 
     /// Returns this fault for a list of faults. It hits `percent` of its chances at `target`: the packets of open
     /// connections, the starts of a node, or the calls of `accept`.
     #[must_use]
     pub fn on(self, target: Target, percent: u32) -> Fault {
-        self.kind().on(target, percent)
+        Fault::special(self.kind(), target, percent)
     }
 }
 
@@ -70,6 +72,6 @@ impl Fault {
     /// Returns the kind if this is a fault of sockets.
     #[must_use]
     pub fn socket_fault(&self) -> Option<SocketFault> {
-        self.named_kind()?.socket_fault()
+        SocketFault::of(self.chaos_kind()?)
     }
 }

@@ -251,5 +251,3 @@ impl Default for Reductions {
         Self::ALL
     }
 }
-
-pub use crate::compat::search::*;

@@ -1,11 +1,10 @@
 //! Checks the fields of each kind of fault.
 
-#![deny(clippy::wildcard_enum_match_arm)]
-
 use super::{ScenarioChecker, SystemNames};
 use crate::{
-    ClockStep, DamagedRecords, Delay, Fault, FaultFamily, FaultKind, LinkKind, NamedKind,
-    Partition, PartitionShape, Ratio, START_SEAM, SeamTrigger, Target, seams_with, suggest_name,
+    ChaosKind, ClockStep, DamagedRecords, Delay, Fault, FaultKind, LinkKind, Partition,
+    PartitionShape, Ratio, START_SEAM, SeamTrigger, SlowNodes, Target, ThrottledLinks, seams_with,
+    suggest_name,
 };
 use interregnum_core::Span;
 
@@ -21,55 +20,89 @@ pub(super) struct FaultFields<'c, 's> {
 
 impl FaultFields<'_, '_> {
     /// `names_files` is true if the target concerns files, which have a check of their own.
-    pub(super) fn check_kind(&mut self, kind: FaultKind<'_>, names_files: bool) {
+    pub(super) fn check_kind(&mut self, kind: &FaultKind, names_files: bool) {
         use FaultKind::*;
-        // The targets of messages may be clients, so `check_messages` checks them.
-        if !names_files && !matches!(kind, Loss(_) | Duplication(_) | Delay(_) | Hold(_) | Clog(_))
-        {
+        let Some(name) = kind.chaos_kind() else {
+            return self.report("", "this is no fault", Some("list it in `workload.members`"));
+        };
+        // That one depends on the form of the nodes, which only the simulator knows.
+        if name != ChaosKind::SignalTerm {
+            self.checker.check_system_has(&self.path, name);
+        }
+        if name.hits_messages() || name.is_special() {
+            self.check_ends("target", kind.target());
+        } else if !names_files {
             self.check_target("target", kind.target());
         }
+        if name.is_special() {
+            self.check_ends("peer", kind.peer());
+        }
+        // A torn write without a share is a power failure.
+        if let Some(ratio) = kind.ratio().filter(|_| name != ChaosKind::TornWrite) {
+            self.check_ratio(ratio);
+        }
         match kind {
-            Crash(_) | PowerLoss(_) | FullDisk(_) | BlankDisk(_) => {}
             Pause(pause) if pause.clock_stops && pause.after_effects.is_some() => {
                 let help = "leave out one of them; use `when` to pause at a point of the protocol";
                 self.report("", "both `clock_stops` and `after_effects`", Some(help));
             }
-            Slow(slow) if !(2..=10_000).contains(&slow.times) => {
-                self.report("times", format!("found `{}`, expected 2 to 10000", slow.times), None);
-            }
+            Slow(slow) => self.check_slow_nodes(slow),
             ClockRate(rate) if rate.ppm.unsigned_abs() > 500_000 => {
                 let message = format!("found `{}`, expected -500000 to 500000", rate.ppm);
                 self.report("ppm", message, Some("a clock can be at most 50% fast or slow"));
             }
-            Pause(_) | Slow(_) | ClockRate(_) => {}
             Partition(partition) => self.check_partition(partition),
-            Loss(share) | Duplication(share) => self.check_messages(kind, Some(share.ratio), None),
-            Delay(slow) => self.check_messages(kind, None, Some(&slow.extra)),
-            Hold(held) => self.check_messages(kind, Some(held.ratio), Some(&held.extra)),
-            Clog(_) => self.check_messages(kind, None, None),
+            Loss(_) | Duplication(_) | Clog(_) => self.check_messages(kind, None),
+            Delay(slow) => self.check_messages(kind, Some(&slow.extra)),
+            Hold(held) => self.check_messages(kind, Some(&held.extra)),
+            Throttle(links) => self.check_throttle(links),
             ClockStep(step) => self.check_clock_step(step),
             TornWrite(torn) => self.check_record_kind(&torn.records),
             Rot(records) | BadSector(records) => self.check_damaged_records(records),
-            DiskError(errors) => {
-                self.check_ratio(errors.ratio);
-                self.check_target("from", errors.from.as_ref());
-            }
+            DiskError(errors) => self.check_target("from", errors.from.as_ref()),
             SlowDisk(slow) => {
                 self.checker.check_delay(&self.path_of("extra"), &slow.extra);
                 self.check_target("from", slow.from.as_ref());
             }
             HungDisk(disks) | DeadDisk(disks) => self.check_target("from", disks.from.as_ref()),
             LostWrite(disks) | MisdirectedWrite(disks) | StaleRead(disks) => {
-                self.check_ratio(disks.ratio);
                 self.check_record_kind(&disks.records);
                 self.check_target("from", disks.from.as_ref());
             }
+            ReadsOnly(clients) => self.check_readers(clients.target.as_ref()),
+            _ => {}
+        }
+    }
+
+    fn check_throttle(&mut self, links: &ThrottledLinks) {
+        let help = Some("only the links between nodes have a bandwidth");
+        if links.bandwidth.0 == 0 {
+            let help = Some("to stop all messages, write a `partition` or a `clog`");
+            self.report("bandwidth", "found `0bit`, expected more", help);
+        }
+        let Some(only) = &links.only else { return };
+        if only.links.is_some_and(|links| links != LinkKind::Nodes) {
+            return self.report("only.links", "expected `nodes`", help);
+        }
+        self.check_target("only.peer", only.peer.as_ref());
+        if let Some(class) = &only.class {
+            self.check_class(class);
+        }
+    }
+
+    fn check_slow_nodes(&mut self, slow: &SlowNodes) {
+        if !(2..=10_000).contains(&slow.times) {
+            self.report("times", format!("found `{}`, expected 2 to 10000", slow.times), None);
+        }
+        if slow.per_message.is_some_and(|time| time.0 == Span::ZERO) {
+            self.report("per_message", "found `0ns`, expected a time", Some("leave it out"));
         }
     }
 
     pub(super) fn check_trigger(&mut self, when: &SeamTrigger, fault: &Fault) {
         self.check_seam(when);
-        if when.awaited_fault().is_some() && (when.nth > 1 || fault.reached_by.is_some()) {
+        self.check_target("reached_by", when.reached_by.as_ref());
+        if when.awaited_fault().is_some() && (when.nth > 1 || when.reached_by.is_some()) {
             let help = Some("leave out `nth` and `reached_by`");
             self.report("", "a fault ends only once, and on no particular node", help);
         }
@@ -82,7 +115,7 @@ impl FaultFields<'_, '_> {
         }
         if when.seam != START_SEAM
             && when.seam != SeamTrigger::FIRST_START
-            && fault.fault_kind().and_then(FaultKind::after_effects).is_some()
+            && fault.kind.after_effects().is_some()
         {
             let help = "leave out `after_effects`: the seam already names a point in a step";
             self.report("", "both a seam and `after_effects`", Some(help));
@@ -113,27 +146,8 @@ impl FaultFields<'_, '_> {
         });
     }
 
-    /// Checks a named kind. A file that gives it in its carrier can set fields which the kind does not have.
-    fn check_named(&mut self, kind: NamedKind, ratio: Option<Ratio>, has_peer: bool) {
-        use NamedKind::{NewAddress, NoDescriptors, SignalTerm, ThreadRests, UnknownName};
-        self.checker.check_named_kind(&self.path_of("only.class"), kind);
-        if kind == ThreadRests && ratio != Some(Ratio::ONE) {
-            self.report("ratio", "the seed chooses the places of rests", Some("use `100%`"));
-        }
-        if kind == SignalTerm && ratio != Some(Ratio::ONE) {
-            self.report("ratio", "each target gets the signal", Some("use `100%`"));
-        }
-        if kind == UnknownName && ratio != Some(Ratio::ONE) {
-            self.report("ratio", "each stopped target loses its names", Some("use `100%`"));
-        }
-        let hits_node = [SignalTerm, ThreadRests, UnknownName, NewAddress, NoDescriptors];
-        if has_peer && hits_node.contains(&kind) {
-            self.report("only.peer", "this fault hits a node, not a link", Some("leave it out"));
-        }
-    }
-
     /// Checks the fields of `reads_only`, which acts on clients and not on links.
-    fn check_readers(&mut self, target: Option<&Target>, ratio: Option<Ratio>, has_peer: bool) {
+    fn check_readers(&mut self, target: Option<&Target>) {
         let targets = match target {
             Some(Target::Together(targets)) => targets.as_slice(),
             None | Some(Target::All) => &[],
@@ -143,19 +157,14 @@ impl FaultFields<'_, '_> {
             let help = "write a target such as `{\"client\": 0}`, or leave it out for all clients";
             self.report("target", "this fault hits only clients", Some(help));
         }
-        if ratio != Some(Ratio::ONE) {
-            self.report("ratio", "each target gives up its writes", Some("use `100%`"));
-        }
-        if has_peer {
-            self.report("only.peer", "this fault hits a client, not a link", Some("leave it out"));
-        }
     }
 
     fn check_class(&mut self, class: &str) {
         // A protocol may have messages with the name of a fault of the store, such as `conflict`.
-        if let Some(kind) = NamedKind::of_name(class)
+        if let Some(kind) = ChaosKind::of_name(class)
+            && kind.is_special()
             && kind.class() == class
-            && kind.family() != FaultFamily::Store
+            && !kind.is_of_store()
         {
             let help = format!("write a fault `{}`", kind.field());
             return self.report("only.class", "this is a kind of fault", Some(&help));
@@ -165,26 +174,14 @@ impl FaultFields<'_, '_> {
         });
     }
 
-    fn check_messages(&mut self, kind: FaultKind<'_>, ratio: Option<Ratio>, extra: Option<&Delay>) {
-        if let Some(ratio) = ratio {
-            self.check_ratio(ratio);
-        }
+    fn check_messages(&mut self, kind: &FaultKind, extra: Option<&Delay>) {
         if let Some(extra) = extra {
             self.checker.check_delay(&self.path_of("extra"), extra);
         }
-        self.check_ends("target", kind.target());
         let Some(only) = kind.message_filter() else { return };
-        if NamedKind::of(kind) != Some(NamedKind::Command) {
-            self.check_ends("only.peer", only.peer.as_ref());
-        }
+        self.check_ends("only.peer", only.peer.as_ref());
         if let Some(class) = &only.class {
-            match NamedKind::of(kind) {
-                Some(named) => self.check_named(named, ratio, only.peer.is_some()),
-                None => self.check_class(class),
-            }
-            if NamedKind::of(kind) == Some(NamedKind::ReadsOnly) {
-                self.check_readers(kind.target(), ratio, only.peer.is_some());
-            }
+            self.check_class(class);
             if only.links.is_some_and(|links| links != LinkKind::Nodes) {
                 let message = "messages on these links have no class";
                 self.report("only.links", message, Some("only nodes send messages"));
@@ -239,7 +236,6 @@ impl FaultFields<'_, '_> {
         if records.highest == Some(0) {
             self.report("highest", "found `0`, expected at least 1", None);
         }
-        self.check_ratio(records.ratio);
     }
 
     fn check_partition(&mut self, partition: &Partition) {

@@ -1,14 +1,20 @@
-//! Checks the parts that all faults have: kind, times and targets.
+//! Checks the parts that all faults have: times and targets.
 
 use super::ScenarioChecker;
 use super::fault_fields::FaultFields;
 use crate::each::{Spread, for_one_node, spread_of};
-use crate::fault::describe_several_kinds;
 use crate::located_mistake::suggest_name;
 use crate::target::{CLIENT, split_role_and_part};
-use crate::{Duration, Fault, NamedKind, SeamTarget, Target};
+use crate::{ChaosKind, Duration, Fault, SeamTarget, Target};
 use interregnum_core::{NodeId, Span};
 use serde::Deserialize as _;
+
+/// Where the name of a role stands.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum RolePlace {
+    InObject,
+    WholeTarget,
+}
 
 fn aims_at_seam(fault: &Fault) -> bool {
     let plain = fault.without_file_target();
@@ -21,9 +27,9 @@ impl ScenarioChecker<'_> {
         let Some((spread, inner)) = spread_of(fault, self.roles()) else {
             return self.check_ordinary_fault(path, fault);
         };
-        let field = if fault.partition.is_some() { "isolate" } else { "target" };
+        let field = if fault.as_partition().is_some() { "isolate" } else { "target" };
         let inner_path =
-            format!("{path}.{}.{field}{}", fault.field_in_file(), crate::path_step(spread.word()));
+            format!("{path}.{}.{field}{}", fault.field(), crate::path_step(spread.word()));
         match inner {
             Ok(target) => self.check_target(&inner_path, &target),
             Err(message) => self.add(&inner_path, message, None),
@@ -32,46 +38,26 @@ impl ScenarioChecker<'_> {
     }
 
     fn check_ordinary_fault(&mut self, path: &str, fault: &Fault) {
-        self.check_kind(path, fault);
         self.check_times(path, fault);
-        for kind in fault.given_kinds() {
-            let path = format!("{path}.{}", kind.kind().field());
-            let names_files = kind.target().is_some_and(|it| self.is_file_target(it))
-                && fault.may_have_file_target();
-            if names_files && let Some(Target::Asked(_, fields)) = kind.target() {
-                self.check_file_target(&format!("{path}.target"), fault, kind.kind(), fields);
-            }
-            FaultFields { checker: self, path }.check_kind(kind, names_files);
+        let kind_path = format!("{path}.{}", fault.field());
+        let target = fault.kind.target();
+        let names_files =
+            target.is_some_and(|it| self.is_file_target(it)) && fault.may_have_file_target();
+        if names_files && let Some(Target::Asked(_, fields)) = target {
+            self.check_file_target(&format!("{kind_path}.target"), fault, fields);
         }
+        FaultFields { checker: self, path: kind_path }.check_kind(&fault.kind, names_files);
         if let Some(when) = &fault.when {
             let path = format!("{path}.when");
             FaultFields { checker: self, path }.check_trigger(when, fault);
         }
-        if let Some(target) = &fault.reached_by {
-            let path = format!("{path}.reached_by");
-            self.check_target(&path, target);
-            if fault.when.is_none() {
-                let help = "add `when`, or leave it out";
-                self.add_with_help(&path, "there is no seam to reach", help);
-            }
-        }
-        if fault.reached_by.is_none() && self.has_real_programs() && aims_at_seam(fault) {
+        if fault.reached_by().is_none() && self.has_real_programs() && aims_at_seam(fault) {
             let help = "add `when` with `reached_by`";
             self.add_with_help(path, "its target is a node at a seam, but it watches none", help);
         }
-        if let Some(Duration(per_message)) = fault.per_message {
-            let path = format!("{path}.per_message");
-            // A fault has no kind if its `slow` had a mistake.
-            if fault.slow.is_none() && fault.fault_kind().is_some() {
-                let help = "add `slow`, or leave it out";
-                self.add_with_help(&path, "only `slow` nodes need time for each message", help);
-            } else if per_message == Span::ZERO {
-                self.add_with_help(&path, "found `0ns`, expected a time", "leave it out");
-            }
-        }
         // Random groups may overlap. A node then belongs to the first one.
         if fault.dice.is_none()
-            && let Some(partition) = &fault.partition
+            && let Some(partition) = fault.as_partition()
         {
             self.check_disjoint(&format!("{path}.partition"), partition.groups.iter().flatten());
         }
@@ -98,23 +84,11 @@ impl ScenarioChecker<'_> {
         }
     }
 
-    fn check_kind(&mut self, path: &str, fault: &Fault) {
-        let kinds = fault.given_fields();
-        let known = || format!("give exactly one of `{}`", Fault::KINDS.join("`, `"));
-        match kinds.as_slice() {
-            [_] => {}
-            [] => self.add(path, "this fault has no kind", Some(known())),
-            [.., last] => {
-                let message = describe_several_kinds(&kinds);
-                let help = "write one fault for each kind";
-                self.add_with_help(&format!("{path}.{last}"), message, help);
-            }
-        }
-    }
-
     /// Reports a kind that the system does not have.
-    pub(super) fn check_named_kind(&mut self, path: &str, kind: NamedKind) {
-        if self.names.is_some_and(|names| !names.message_classes.contains(&kind.class())) {
+    pub(super) fn check_system_has(&mut self, path: &str, kind: ChaosKind) {
+        if kind.is_special()
+            && self.names.is_some_and(|names| !names.message_classes.contains(&kind.class()))
+        {
             let system = &self.scenario.system;
             let message = format!("the system `{system}` has no fault `{}`", kind.name());
             self.add(path, message, Some(format!("it needs {}", kind.family().requirement())));
@@ -168,9 +142,9 @@ impl ScenarioChecker<'_> {
                     self.check_target(path, &Target::Random(*count));
                 }
             }
-            Target::Named(word) => self.check_role(path, word, true),
+            Target::Named(word) => self.check_role(path, word, RolePlace::WholeTarget),
             Target::Any { word, other_than } => {
-                self.check_role(&format!("{path}.any"), word, false);
+                self.check_role(&format!("{path}.any"), word, RolePlace::InObject);
                 if let Some(target) = other_than {
                     self.check_target(&format!("{path}.other_than"), target);
                 }
@@ -205,7 +179,7 @@ impl ScenarioChecker<'_> {
             }
             return;
         }
-        self.check_role(path, word, false);
+        self.check_role(path, word, RolePlace::InObject);
         self.asked.push((format!("{path}.{word}"), word.to_owned(), argument.clone()));
     }
 
@@ -248,14 +222,14 @@ impl ScenarioChecker<'_> {
         }
     }
 
-    /// Reports an unknown role. `is_whole_target` is true for a target that is only a word, such as `"leader"`. Words
+    /// Reports an unknown role. A whole target may be only a word, such as `"leader"`. Words
     /// such as `all` are possible there, too, so the hint lists them.
-    fn check_role(&mut self, path: &str, word: &str, is_whole_target: bool) {
+    fn check_role(&mut self, path: &str, word: &str, place: RolePlace) {
         let Some(names) = self.names else { return };
         let roles = names.target_words;
         // The simulator knows the sizes of the kinds, so it checks the number in a name such as `db-0`.
         if let Some((kind, number)) = word.rsplit_once('-')
-            && is_whole_target
+            && place == RolePlace::WholeTarget
             && roles.contains(&kind)
             && number.parse::<u8>().is_ok()
         {
@@ -270,15 +244,19 @@ impl ScenarioChecker<'_> {
                 "it must be the whole `target` of a fault, or the whole `isolate` of a partition";
             self.add_with_help(path, format!("`{role}` is not possible here"), help);
         } else if !roles.contains(&role) {
-            let other_words: &[&str] =
-                if is_whole_target { &["all", "majority", "minority"] } else { &[] };
+            let other_words: &[&str] = if place == RolePlace::WholeTarget {
+                &["all", "majority", "minority", "each", "in-turn"]
+            } else {
+                &[]
+            };
             let message = self.describe_unknown("target", role);
             // Reports write `n3` for node 3, so users may try that name.
             let number = role.strip_prefix('n').unwrap_or(role).parse::<u8>();
-            let is_group = is_whole_target && self.scenario.cluster.groups.contains_key(role);
+            let is_group =
+                place == RolePlace::WholeTarget && self.scenario.cluster.groups.contains_key(role);
             let help = match number {
                 _ if is_group => Some(format!("for the group, give {{\"group\": {role:?}}}")),
-                Ok(node) if is_whole_target => {
+                Ok(node) if place == RolePlace::WholeTarget => {
                     Some(format!("for the node of this number, give {{\"node\": {node}}}"))
                 }
                 _ => suggest_name(role, "known here", roles.iter().chain(other_words).copied()),

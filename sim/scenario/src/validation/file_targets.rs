@@ -13,7 +13,8 @@ const RECORD_KINDS: [&str; 3] = ["data", "length", "names"];
 impl ScenarioChecker<'_> {
     /// Only systems with real programs can send `SIGTERM`.
     pub(super) fn has_real_programs(&self) -> bool {
-        self.names.is_some_and(|names| names.message_classes.contains(&Fault::SIGTERM))
+        self.names
+            .is_some_and(|names| names.message_classes.contains(&ChaosKind::SignalTerm.class()))
     }
 
     pub(super) fn is_file_target(&self, target: &Target) -> bool {
@@ -22,17 +23,12 @@ impl ScenarioChecker<'_> {
     }
 
     /// Checks the own target of a fault. `path` leads to that target.
-    pub(super) fn check_file_target(
-        &mut self,
-        path: &str,
-        fault: &Fault,
-        kind: ChaosKind,
-        fields: &Value,
-    ) {
+    pub(super) fn check_file_target(&mut self, path: &str, fault: &Fault, fields: &Value) {
         #[derive(Deserialize)]
         struct Wrapped {
             files: FileTarget,
         }
+        let Some(kind) = fault.chaos_kind() else { return };
         let wrapped = Map::from_iter([(FileTarget::WORD.to_owned(), fields.clone())]);
         let target = match decode_settings(path, &wrapped) {
             Ok(Wrapped { files }) => files,

@@ -10,7 +10,7 @@ use super::{
     path_step,
 };
 use crate::each::{Spread, nodes_of_each, spread_of};
-use interregnum_core::{NodeSet, Span};
+use interregnum_core::Span;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -18,9 +18,9 @@ const MAX_GROUP_DELAYS: usize = 500;
 
 /// The names that a system defines for use in scenarios.
 #[derive(Clone, Copy)]
-pub struct SystemNames {
+pub struct SystemNames<'s> {
     /// Classes of messages.
-    pub message_classes: &'static [&'static str],
+    pub message_classes: &'s [&'static str],
     /// Names of seams, besides those that every system has.
     pub seams: &'static [&'static str],
     /// Kinds of records on disks.
@@ -36,7 +36,7 @@ pub struct ScenarioChecker<'s> {
     /// The scenario.
     pub scenario: &'s Scenario,
     /// The names that the system defines. `None` if the system is unknown.
-    pub names: Option<SystemNames>,
+    pub names: Option<SystemNames<'s>>,
     /// The number of nodes and shared disks together. Shared disks have the numbers after the nodes.
     pub places: u8,
     /// The mistakes found so far.
@@ -122,6 +122,7 @@ impl ScenarioChecker<'_> {
             self.add("max_events", "found `0`, expected at least 1", None);
         }
         self.check_network();
+        self.check_capacity();
         self.check_repetitions();
         self.check_delay("disks.sync", &scenario.disks.sync);
         if scenario.clocks.rate_ppm > 500_000 {
@@ -139,7 +140,7 @@ impl ScenarioChecker<'_> {
 
     fn check_network(&mut self) {
         let scenario = self.scenario;
-        let Some(table) = scenario.delay_table() else {
+        let Some(table) = scenario.network.delay_table() else {
             return self.check_delay("network.delay", &scenario.network.delay);
         };
         self.check_delay("network.delay", &table.usual);
@@ -154,7 +155,13 @@ impl ScenarioChecker<'_> {
         let mut links = BTreeSet::new();
         for (index, entry) in table.between.iter().enumerate() {
             let path = format!("network.between[{index}]");
-            self.check_delay(&format!("{path}.delay"), &entry.delay);
+            match &entry.delay {
+                Some(delay) => self.check_delay(&format!("{path}.delay"), delay),
+                None if entry.bandwidth.is_some() => {}
+                None => {
+                    self.add_with_help(&path, "this changes nothing", "give `delay` or `bandwidth`")
+                }
+            }
             for (side, name) in entry.groups.iter().enumerate() {
                 if !known.contains_key(name) {
                     let help = suggest_name(name, "the groups", known.keys().map(String::as_str));
@@ -185,20 +192,40 @@ impl ScenarioChecker<'_> {
         }
     }
 
+    fn check_capacity(&mut self) {
+        let scenario = self.scenario;
+        let network = &scenario.network;
+        if scenario.cluster.per_message.is_some_and(|time| time.0 == Span::ZERO) {
+            self.add_with_help(
+                "cluster.per_message",
+                "found `0s`, expected a time",
+                "leave it out",
+            );
+        }
+        // A file cannot say this, but a program can.
+        if network.bandwidth.is_some_and(|bandwidth| bandwidth.0 == 0) {
+            self.add_with_help("network.bandwidth", "found `0bit`, expected more", "leave it out");
+        }
+        let Some(names) = self.names else { return };
+        let classes = names.message_classes.iter().copied();
+        for class in network.sizes.keys().filter(|it| !names.message_classes.contains(&&***it)) {
+            let help = suggest_name(class, "known here", classes.clone());
+            let message = self.describe_unknown("class of messages", class);
+            self.add(&format!("network.sizes{}", path_step(class)), message, help);
+        }
+    }
+
     fn check_repetitions(&mut self) {
         // A random number of faults must still fit into a file.
         const MAX_REPEATS: u64 = MAX_FAULTS as u64 / 2;
         let scenario = self.scenario;
-        let repetitions = scenario.repetitions();
         for (index, fault) in scenario.faults.iter().enumerate() {
             let (message, help) = match spread_of(fault, self.roles()) {
-                Some((Spread::Each, _)) if !repetitions.contains_key(&index) => (
+                Some((Spread::Each, _)) if fault.every.is_none() => (
                     "the target `each` needs the time between two faults of one node",
                     "add a field such as `\"every\": { \"mean\": \"1h\" }`; to hit all nodes at once, give \"all\"",
                 ),
-                Some((Spread::InTurn, _))
-                    if !matches!(repetitions.get(&index), Some(Repetition::Fixed(_))) =>
-                {
+                Some((Spread::InTurn, _)) if !matches!(fault.every, Some(Repetition::Fixed(_))) => {
                     (
                         "the target `in-turn` needs a fixed time from the fault of one node to that of the next",
                         "add a field such as `\"every\": \"10s\"`",
@@ -209,13 +236,13 @@ impl ScenarioChecker<'_> {
             self.add_with_help(&format!("faults[{index}]"), message, help);
         }
         let mut count = 0_u64;
-        for (index, every) in repetitions {
+        for (index, fault) in scenario.faults.iter().enumerate() {
+            let Some(every) = fault.every else { continue };
             let path = format!("faults[{index}].every");
             let Some(Duration(end)) = scenario.duration else {
                 let help = "add `duration` to the scenario";
                 return self.add_with_help(&path, "the repetitions have no end", help);
             };
-            let fault = &scenario.faults[index];
             let length = fault.lasts.unwrap_or_default().0;
             let interval = match every {
                 Repetition::Fixed(interval) => interval.0,
@@ -228,12 +255,12 @@ impl ScenarioChecker<'_> {
             let spread = spread_of(fault, self.roles());
             let node_count = match &spread {
                 Some((_, Ok(target))) => nodes_of_each(target, &scenario.cluster, &|_| None)
-                    .map_or(scenario.cluster.nodes.into(), NodeSet::len),
+                    .map_or(scenario.cluster.nodes.into(), |nodes| nodes.len()),
                 _ => 1,
             };
-            let time = (end - fault.at.0).times(node_count.into());
+            let time = (end - fault.at.0).times(node_count as u64);
             count = count.saturating_add(match spread {
-                Some((Spread::InTurn, _)) => node_count.into(),
+                Some((Spread::InTurn, _)) => node_count as u64,
                 _ => time.as_nanos() / interval.as_nanos().max(1),
             });
             if count > MAX_REPEATS {
@@ -253,8 +280,9 @@ impl ScenarioChecker<'_> {
     }
 
     fn check_random_kinds(&mut self) {
-        let Some(kinds) = self.scenario.random_kinds() else {
-            if self.scenario.has_exact_kinds() {
+        let Some(chaos) = &self.scenario.chaos else { return };
+        let Some(kinds) = &chaos.kinds else {
+            if chaos.exact {
                 self.add_with_help(
                     "chaos.exact",
                     "no kinds are listed",
@@ -268,9 +296,7 @@ impl ScenarioChecker<'_> {
             self.add_with_help("chaos.kinds", "the list of kinds is empty", help);
         }
         for (index, kind) in kinds.iter().enumerate() {
-            if let Some(kind) = kind.named() {
-                self.check_named_kind(&format!("chaos.kinds[{index}]"), kind);
-            }
+            self.check_system_has(&format!("chaos.kinds[{index}]"), *kind);
         }
     }
 
@@ -361,6 +387,6 @@ fn aims_at_change(fault: &Fault) -> bool {
         Target::Named(word) | Target::Any { word, .. } => Members::TARGET_WORDS.contains(&&**word),
         _ => false,
     };
-    fault.targets().into_iter().chain(&fault.reached_by).any(is_of_change)
+    fault.targets().into_iter().chain(fault.reached_by()).any(is_of_change)
         || fault.when.as_ref().is_some_and(|when| when.seam == Members::CHANGE)
 }

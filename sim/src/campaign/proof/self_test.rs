@@ -3,7 +3,7 @@
 use super::{CaughtBug, DetectionProof};
 use crate::campaign::cause::{Cause, TrueFailure, find_cause};
 use crate::campaign::fuzz::Shard;
-use crate::campaign::shrink::Effort;
+use crate::campaign::reduction::Effort;
 use crate::campaign::{SimulatorFailure, run_in_order, run_once};
 use crate::check::PlantedBug;
 use crate::outcome::Outcome;
@@ -127,7 +127,7 @@ impl SelfTest<'_> {
             return Ok(None);
         }
         if let Some(Failure { caught, planted, outcome }) = failure {
-            match find_cause(system, &planted, &outcome, (effort, reduction_limit), monitor)? {
+            match find_cause(system, &planted, &outcome, effort, reduction_limit, monitor)? {
                 None => return Ok(None),
                 Some(Cause::PlantedBug) => proof.found = Some(caught),
                 Some(Cause::TrueBug(failure)) => true_failure = Some((caught.scenario, failure)),

@@ -6,8 +6,9 @@ use super::program_evidence::{EvidenceRequest, make_empty};
 use super::run_log::{LogCollector, LogLine, RunLog};
 use super::{FailureRecording, repeat_run, upper_half};
 use crate::check::EventName;
+use crate::cluster::clock::TrueTime;
 use crate::cluster::event::EventKind;
-use crate::outcome::{Observed, Outcome, TraceLine};
+use crate::outcome::{Observed, Outcome, TraceLine, migration};
 use crate::record::trace::{Recorder, StepEnd};
 use crate::record::traced::{PowerFailure, TracedActivity, TracedEvent, TracedFault};
 use crate::registry::PreparedScenario;
@@ -85,7 +86,7 @@ impl FailureTrace {
     /// Returns what the lines of a stored recording tell.
     #[must_use]
     pub fn of_stored(lines: &[TraceLine]) -> Self {
-        let events = lines.iter().filter_map(TracedEvent::of_stored).collect();
+        let events = lines.iter().filter_map(migration::read_trace_line).collect();
         Self { lines: lines.to_vec(), events, ..Self::default() }
     }
 
@@ -128,7 +129,8 @@ pub fn trace_servers(
     monitor: &dyn Monitor,
 ) -> Option<FailureTrace> {
     let mut selector = LineSelector { tells_servers: true, ..LineSelector::new(failed, true) };
-    selector.hung_calls = failed.last_outage().map(|outage| HungCalls::since(outage.at_ns));
+    selector.hung_calls =
+        failed.last_outage().map(|outage| HungCalls::since(TrueTime(outage.at_ns)));
     selector.value = value.map(FollowedValue::new);
     let evidence = evidence.filter(|request| make_empty(&request.folder).is_ok());
     selector.evidence_folder = evidence.map(|request| request.folder.clone());
@@ -180,7 +182,7 @@ pub(super) struct LineSelector {
     turning_points: VecDeque<TracedEvent>,
     last: VecDeque<TracedEvent>,
     /// The beginning of a stall, until its lines have been set aside, and the number of lines after it.
-    onset: Option<(u64, usize)>,
+    onset: Option<(TrueTime, usize)>,
     onset_lines: VecDeque<TracedEvent>,
     onset_step_ends: VecDeque<StepEnd>,
     /// The latest line, if it was not kept. Only the activity after it shows whether it changes a role.
@@ -189,7 +191,7 @@ pub(super) struct LineSelector {
     power_failures: Vec<PowerFailure>,
     step_ends: VecDeque<StepEnd>,
     /// The times of the evidence, in nanoseconds.
-    evidence_times: BTreeSet<u64>,
+    evidence_times: BTreeSet<TrueTime>,
     /// The names and numbers of the lines from these times.
     named_lines: Vec<(EventName, u64)>,
     evidence_lines: Vec<Option<u64>>,
@@ -197,7 +199,7 @@ pub(super) struct LineSelector {
     /// The least number of lines up to the failure. Most early lines then need no text.
     expected_line_count: u64,
     /// The time of the failure, if the run went on after it. Later lines are not kept.
-    pub(super) until_ns: Option<u64>,
+    pub(super) until: Option<TrueTime>,
     /// The number of lines up to the failure.
     pub(super) line_count: u64,
     /// The fingerprint up to the last line.
@@ -245,18 +247,21 @@ impl LineSelector {
         let event_counts = EventKind::ALL.iter().filter_map(|kind| failed.counts.get(kind.name()));
         Self {
             searches_causes,
-            onset: failed.last_outage().filter(|_| searches_causes).map(|it| (it.at_ns, 0)),
+            onset: failed
+                .last_outage()
+                .filter(|_| searches_causes)
+                .map(|it| (TrueTime(it.at_ns), 0)),
             is_stall: failed.observed == Observed::Stalled,
-            evidence_times: evidence.map(|event| event.at_ns).collect(),
-            until_ns: held_back.map(|violation| violation.at_ns),
+            evidence_times: evidence.map(|event| TrueTime(event.at_ns)).collect(),
+            until: held_back.map(|violation| TrueTime(violation.at_ns)),
             expected_line_count: held_back.map_or(event_counts.sum(), |violation| violation.event),
             ..Self::default()
         }
     }
 
-    /// Selects the lines from the beginning of an outage, and those before it exceeded `limit_ns`.
-    pub(super) fn of_outage(at_ns: u64, limit_ns: u64) -> Self {
-        Self { evidence_times: [at_ns].into(), until_ns: Some(at_ns + limit_ns), ..Self::default() }
+    /// Selects the lines from the beginning of an outage, and those before it exceeded `limit`.
+    pub(super) fn of_outage(at: TrueTime, limit: Span) -> Self {
+        Self { evidence_times: [at].into(), until: Some(at.after(limit)), ..Self::default() }
     }
 
     /// Repeats the run. Returns `None` if its seed now gives another run, or if `monitor` cancels it.
@@ -284,7 +289,7 @@ impl LineSelector {
             || line.activities.iter().any(|it| changes_role(&it.activity))
     }
 
-    fn add_output(&mut self, at_ns: u64, node: NodeId, activity: &Activity) {
+    fn add_output(&mut self, at: TrueTime, node: NodeId, activity: &Activity) {
         let output = match activity {
             Activity::Prints(text) => Activity::Prints(format!("{text:.MAX_OUTPUT_CHARS$}")),
             Activity::Exits(_) | Activity::Undergoes(_) => activity.clone(),
@@ -294,18 +299,18 @@ impl LineSelector {
         if self.outputs.len() == MAX_OUTPUTS {
             self.outputs.pop_front();
         }
-        self.outputs.push_back((at_ns, node, output));
+        self.outputs.push_back((at.0, node, output));
     }
 
     /// Returns true if the next line is near the beginning of a stall. After the last such line, sets them all aside.
-    fn is_near_onset(&mut self, at_ns: u64) -> bool {
-        let Some((onset_ns, later_count)) = &mut self.onset else { return false };
+    fn is_near_onset(&mut self, at: TrueTime) -> bool {
+        let Some((onset, later_count)) = &mut self.onset else { return false };
         if !limits_for(self.programs.len()).is_brief {
             return false;
         }
-        *later_count += usize::from(at_ns > *onset_ns);
+        *later_count += usize::from(at > *onset);
         if *later_count <= LINES_AFTER_STALL {
-            return at_ns.saturating_add(TIME_BEFORE_STALL.as_nanos()) >= *onset_ns;
+            return at.after(TIME_BEFORE_STALL) >= *onset;
         }
         self.onset = None;
         self.onset_lines = std::mem::take(&mut self.last);
@@ -324,9 +329,9 @@ impl LineSelector {
 }
 
 impl Recorder for LineSelector {
-    fn wants(&mut self, line: u64, at_ns: u64, fingerprint: Fingerprint) -> bool {
+    fn wants(&mut self, line: u64, at: TrueTime, fingerprint: Fingerprint) -> bool {
         self.fingerprint = Some(fingerprint);
-        self.wants_latest = self.until_ns.is_none_or(|until_ns| at_ns <= until_ns);
+        self.wants_latest = self.until.is_none_or(|until| at <= until);
         if !self.wants_latest {
             return false;
         }
@@ -334,9 +339,9 @@ impl Recorder for LineSelector {
         if !self.searches_causes && self.fingerprints.len() < MAX_COMPARED_LINES {
             self.fingerprints.push(upper_half(fingerprint));
         }
-        let is_near_onset = self.is_near_onset(at_ns);
+        let is_near_onset = self.is_near_onset(at);
         let is_early = line + (self.max_last_lines() as u64) < self.expected_line_count;
-        self.wants_latest = !is_early || is_near_onset || self.evidence_times.contains(&at_ns);
+        self.wants_latest = !is_early || is_near_onset || self.evidence_times.contains(&at);
         self.wants_latest || limits_for(self.programs.len()).keeps_log
     }
 
@@ -344,29 +349,29 @@ impl Recorder for LineSelector {
         self.searches_causes
     }
 
-    fn take_activity(&mut self, at_ns: u64, process: ProcessId, activity: Activity) {
+    fn take_activity(&mut self, at: TrueTime, process: ProcessId, activity: Activity) {
         let task = self.programs.entry(process).or_default();
         if let Activity::Switches(number) | Activity::RunsThread(number) = activity {
             *task = Some((number, activity == Activity::RunsThread(number)));
             return;
         }
-        if self.until_ns.is_some_and(|until_ns| at_ns > until_ns) {
+        if self.until.is_some_and(|until| at > until) {
             return;
         }
         let task = *task;
         let name = process.to_string();
-        self.log.add_activity(at_ns, &name, &activity);
+        self.log.add_activity(at, &name, &activity);
         if self.tells_servers {
-            self.add_output(at_ns, process.node, &activity);
+            self.add_output(at, process.node, &activity);
         }
         if let Some(value) = &mut self.value {
-            value.add_activity(at_ns, process.node, &activity);
+            value.add_activity(at, process.node, &activity);
         }
         if changes_role(&activity) {
             self.last.extend(self.skipped.take());
         }
         // The lines of other processes, and the fates of earlier effects, are no part of this step.
-        let of_now = self.last.iter_mut().rev().take_while(|line| line.at_ns == at_ns);
+        let of_now = self.last.iter_mut().rev().take_while(|line| line.at() == at);
         let mut own = of_now.filter(|line| line.process.as_ref() == Some(&name));
         let is_fate =
             |kind| matches!(kind, EventKind::Dropped | EventKind::Durable | EventKind::Erased);
@@ -414,7 +419,7 @@ impl Recorder for LineSelector {
     }
 
     fn take(&mut self, line: TraceLine) {
-        if let Some(event) = TracedEvent::of_stored(&line) {
+        if let Some(event) = migration::read_trace_line(&line) {
             self.take_event(event);
         }
     }
@@ -445,7 +450,7 @@ impl Recorder for LineSelector {
     }
 
     fn take_power_failure(&mut self, failure: PowerFailure) {
-        if self.until_ns.is_none_or(|until_ns| failure.at_ns <= until_ns) {
+        if self.until.is_none_or(|until| TrueTime(failure.at_ns) <= until) {
             self.power_failures.push(failure);
         }
     }
@@ -474,7 +479,7 @@ impl Recorder for LineSelector {
         {
             self.data_bytes -=
                 old.activities.iter().map(|it| data_bytes(&it.activity)).sum::<usize>();
-            if self.evidence_times.contains(&old.at_ns) && self.early.len() < MAX_EVIDENCE_LINES {
+            if self.evidence_times.contains(&old.at()) && self.early.len() < MAX_EVIDENCE_LINES {
                 self.early.push(old);
             } else if self.is_turning_point(&old) {
                 if self.turning_points.len() == MAX_TURNING_POINTS {
@@ -486,7 +491,7 @@ impl Recorder for LineSelector {
     }
 
     fn take_name(&mut self, line: u64, name: EventName) {
-        if self.evidence_times.contains(&name.at.0) {
+        if self.evidence_times.contains(&name.at) {
             self.named_lines.push((name, line));
         }
     }

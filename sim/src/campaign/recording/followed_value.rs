@@ -2,6 +2,7 @@
 //!
 //! The number is recognised only as decimal text, and only in bytes from a node that has it already.
 
+use crate::cluster::clock::TrueTime;
 use crate::cluster::event::EventKind;
 use crate::record::traced::TracedEvent;
 use interregnum_core::{Activity, FileActivity, NodeId, NodeSet};
@@ -54,7 +55,7 @@ impl FollowedValue {
         }
     }
 
-    pub(super) fn add_activity(&mut self, at_ns: u64, node: NodeId, activity: &Activity) {
+    pub(super) fn add_activity(&mut self, at: TrueTime, node: NodeId, activity: &Activity) {
         if let Activity::Reads { link, bytes, .. } = activity
             && self.holders.contains(link.peer)
             && !self.holders.contains(node)
@@ -62,7 +63,7 @@ impl FollowedValue {
         {
             self.holders.insert(node);
             let from = link.peer;
-            self.arrivals.push(ValueOnNode { at_ns, node, from, writes: Vec::new() });
+            self.arrivals.push(ValueOnNode { at_ns: at.0, node, from, writes: Vec::new() });
         }
         let Activity::File { path, operation } = activity else { return };
         let Some(index) = self.arrivals.iter().position(|it| it.node == node) else { return };
@@ -71,7 +72,7 @@ impl FollowedValue {
             && self.is_in(bytes)
         {
             self.arrivals[index].writes.push(ValueInFile {
-                at_ns,
+                at_ns: at.0,
                 path: path.clone(),
                 sync_ns: None,
             });
@@ -82,7 +83,7 @@ impl FollowedValue {
                     write.path.clone_from(path)
                 }
                 FileActivity::Sync if *path == write.path || path.is_empty() => {
-                    write.sync_ns.get_or_insert(at_ns);
+                    write.sync_ns.get_or_insert(at.0);
                 }
                 _ => {}
             }

@@ -1,5 +1,6 @@
 //! Keeps the calls from the beginning of a hang. The last lines of a trace are usually from long after it.
 
+use crate::cluster::clock::TrueTime;
 use crate::cluster::event::EventKind;
 use crate::record::traced::TracedEvent;
 use interregnum_core::{CallId, NodeId};
@@ -22,18 +23,18 @@ pub struct HungCall {
 }
 
 pub(super) struct HungCalls {
-    hang_ns: u64,
+    hang_at: TrueTime,
     calls: BTreeMap<CallId, HungCall>,
 }
 
 impl HungCalls {
-    pub(super) const fn since(hang_ns: u64) -> Self {
-        Self { hang_ns, calls: BTreeMap::new() }
+    pub(super) const fn since(hang_at: TrueTime) -> Self {
+        Self { hang_at, calls: BTreeMap::new() }
     }
 
     pub(super) fn add_line(&mut self, line: &TracedEvent) {
         let Some(node) = line.node().map(NodeId) else { return };
-        let is_early = line.at_ns <= self.hang_ns;
+        let is_early = line.at() <= self.hang_at;
         if is_early
             && matches!(line.kind, EventKind::Called | EventKind::Crashed | EventKind::Halted)
         {

@@ -8,21 +8,20 @@
 //!
 //! The difference is not necessarily the smallest one. Candidates are tried in a fixed order.
 
-mod failure_names;
-pub(crate) mod failure_trace;
-pub(crate) mod followed_value;
-pub(crate) mod hung_calls;
+pub mod failure_trace;
+pub mod followed_value;
+pub mod hung_calls;
 mod neighbour;
-pub(crate) mod program_evidence;
+pub mod program_evidence;
 mod run_inputs;
-pub(crate) mod run_log;
+pub mod run_log;
 
-pub use failure_names::FailureNames;
 pub use failure_trace::{FailureTrace, trace_failure};
-pub use program_evidence::{CORES_FOLDER, save_evidence_with_cores, save_program_evidence};
-pub use run_inputs::{NodeInputs, RunInputs};
+pub use program_evidence::{CORES_FOLDER, save_program_evidence};
+pub use run_inputs::RunInputs;
 pub use run_log::{LogEntry, LogKind, LogLine, RunLog, usual_log_patterns};
 
+use crate::cluster::clock::TrueTime;
 use crate::outcome::verdict::{Verdict, judge};
 use crate::outcome::{Observed, Outcome, TraceLine, as_hex};
 use crate::record::trace::Recorder;
@@ -79,31 +78,23 @@ pub struct NeighbourRun {
 
 /// Records the run of `scenario` that ended in `failed`. Returns `None` if the run did not fail, if its seed now gives
 /// another run, or if `monitor` cancelled the repeated run. A later cancellation only ends the search for a neighbour.
+///
+/// `limit` cancels only the search for a neighbour.
 #[must_use]
 pub fn record_failure(
     system: &dyn AnySystem,
     scenario: &Scenario,
     failed: &Outcome,
     monitor: &dyn Monitor,
-) -> Option<FailureRecording> {
-    record_failure_within(system, scenario, failed, (monitor, monitor))
-}
-
-/// Like [`record_failure`]. `limit` cancels only the search for a neighbour.
-#[must_use]
-pub fn record_failure_within(
-    system: &dyn AnySystem,
-    scenario: &Scenario,
-    failed: &Outcome,
-    (monitor, limit): (&dyn Monitor, &dyn Monitor),
+    limit: &dyn Monitor,
 ) -> Option<FailureRecording> {
     let prepared = system.prepare(scenario).ok()?;
     let outage = failed.latency.unserved();
     let has_held = failed.observed == Observed::Held;
-    let selector = match scenario.expect.unserved.map(|limit| limit.0.as_nanos()) {
+    let selector = match scenario.expect.unserved.map(|limit| limit.0) {
         _ if has_held && !exceeds_limit(scenario, failed) => return None,
-        Some(limit_ns) if has_held && outage.lasted_ns > limit_ns => {
-            LineSelector::of_outage(outage.at_ns, limit_ns)
+        Some(limit) if has_held && outage.lasted_ns > limit.as_nanos() => {
+            LineSelector::of_outage(TrueTime(outage.at_ns), limit)
         }
         _ => LineSelector::new(failed, false),
     };
@@ -149,5 +140,3 @@ pub(super) fn repeat_run(
 fn upper_half(fingerprint: Fingerprint) -> u64 {
     u64::try_from(fingerprint.0 >> 64).unwrap_or_default()
 }
-
-pub use crate::compat::campaign::recording::*;

@@ -4,6 +4,7 @@ use super::failure_trace::LineSelector;
 use super::{NeighbourRun, exceeds_limit, repeat_run, upper_half};
 use crate::campaign::audit::without_bug;
 use crate::campaign::run_once;
+use crate::cluster::clock::TrueTime;
 use crate::outcome::{Observed, Outcome, TraceLine};
 use crate::record::trace::Recorder;
 use crate::registry::{AnySystem, PreparedScenario};
@@ -49,7 +50,7 @@ pub(super) fn find_neighbour(
     let mut event_count = 0;
     let count = (system.max_repeated_runs(failed) / 10) as usize;
     for Candidate { difference, scenario: changed, seed } in
-        candidates(scenario, prepared, failed, trace.until_ns).into_iter().take(count)
+        candidates(scenario, prepared, failed, trace.until).into_iter().take(count)
     {
         if event_count > MAX_EVENTS {
             break;
@@ -114,7 +115,7 @@ fn candidates(
     scenario: &Scenario,
     prepared: &dyn PreparedScenario,
     failed: &Outcome,
-    until_ns: Option<u64>,
+    until: Option<TrueTime>,
 ) -> Vec<Candidate> {
     let mut candidates = Vec::new();
     if scenario.mutant.is_some() {
@@ -123,15 +124,17 @@ fn candidates(
         candidates.push(Candidate { difference, scenario, seed: failed.seed });
     }
     let Some(explicit) = prepared.explicit(failed.seed) else { return candidates };
-    let failed_at =
-        failed.violation.as_ref().map_or(until_ns.unwrap_or(u64::MAX), |violation| violation.at_ns);
+    let failed_at = failed
+        .violation
+        .as_ref()
+        .map_or(until.unwrap_or(TrueTime::NEVER).0, |violation| violation.at_ns);
     let latest_first = explicit.faults.iter().enumerate().rev();
     let time_of = |fault: &Fault| (failed.start_of_faults() + fault.at.0).as_nanos();
     let before_failure = latest_first.filter(|(_, fault)| time_of(fault) <= failed_at);
     for (index, fault) in before_failure.take(MAX_CANDIDATES) {
         let mut scenario = explicit.clone();
         scenario.faults.remove(index);
-        let began_at = crate::cluster::clock::TrueTime(time_of(fault));
+        let began_at = TrueTime(time_of(fault));
         let difference = format!("without the {} at {began_at}", fault.label());
         candidates.push(Candidate { difference, scenario, seed: failed.seed });
     }
@@ -169,7 +172,7 @@ impl<'p> TraceComparison<'p> {
 }
 
 impl Recorder for TraceComparison<'_> {
-    fn wants(&mut self, line: u64, _: u64, fingerprint: Fingerprint) -> bool {
+    fn wants(&mut self, line: u64, _: TrueTime, fingerprint: Fingerprint) -> bool {
         let known = usize::try_from(line).ok().and_then(|line| self.fingerprints.get(line));
         match known {
             _ if self.differs_at.is_some() => {}
@@ -193,7 +196,7 @@ fn precedes_failure(line: &TraceLine, failed: &Outcome) -> bool {
 struct LineRange<F>(RangeInclusive<u64>, F);
 
 impl<F: FnMut(TraceLine) + Send> Recorder for LineRange<F> {
-    fn wants(&mut self, line: u64, _: u64, _: Fingerprint) -> bool {
+    fn wants(&mut self, line: u64, _: TrueTime, _: Fingerprint) -> bool {
         self.0.contains(&line)
     }
 
@@ -210,7 +213,7 @@ mod tests {
     fn first_difference(lines: &[u64], known: &[u64], line_count: u64) -> Option<(u64, bool)> {
         let mut comparison = TraceComparison::new(known, line_count);
         for (line, known) in (0..).zip(lines) {
-            comparison.wants(line, 0, Fingerprint(u128::from(*known) << 64));
+            comparison.wants(line, TrueTime::ZERO, Fingerprint(u128::from(*known) << 64));
         }
         comparison.first_difference()
     }

@@ -1,5 +1,6 @@
 //! Saves the logs and files of the real programs in a run.
 
+use crate::cluster::clock::TrueTime;
 use crate::outcome::TraceLine;
 use crate::record::trace::Recorder;
 use crate::registry::PreparedScenario;
@@ -50,7 +51,7 @@ struct EvidenceRecorder<'f> {
 }
 
 impl Recorder for EvidenceRecorder<'_> {
-    fn wants(&mut self, _: u64, _: u64, _: Fingerprint) -> bool {
+    fn wants(&mut self, _: u64, _: TrueTime, _: Fingerprint) -> bool {
         false
     }
 
@@ -67,21 +68,11 @@ impl Recorder for EvidenceRecorder<'_> {
 
 /// Repeats a run, which writes the logs and files of its real programs. They replace all that the folder has.
 ///
-/// # Errors
-/// Fails if the folder cannot be created.
-pub fn save_program_evidence(
-    prepared: &dyn PreparedScenario,
-    seed: u64,
-    folder: &Path,
-) -> io::Result<()> {
-    save_evidence_with_cores(prepared, seed, folder, None)
-}
-
-/// Like [`save_program_evidence`]. `cores` names a node whose processes are also saved as core files, and the time for that.
+/// `cores` names a node whose processes are also saved as core files, and the time for that.
 ///
 /// # Errors
 /// Fails if the folder cannot be created.
-pub fn save_evidence_with_cores(
+pub fn save_program_evidence(
     prepared: &dyn PreparedScenario,
     seed: u64,
     folder: &Path,

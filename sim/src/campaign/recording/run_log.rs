@@ -1,7 +1,9 @@
 //! Collects the logs of all programs of a run in one time line, with the faults and the calls of clients.
 
+use crate::cluster::clock::TrueTime;
 use crate::cluster::event::EventKind;
 use crate::outcome::{Observed, TraceLine};
+use crate::record::severity::Severity;
 use crate::record::trace::Recorder;
 use crate::record::traced::TracedEvent;
 use crate::registry::PreparedScenario;
@@ -20,23 +22,6 @@ const MAX_ENTRY_CHARS: usize = 2_000;
 /// The most seeds that are tried for runs that pass, and the number of such runs that is enough.
 const MAX_COMPARED_SEEDS: u64 = 4;
 const COMPARED_RUNS: usize = 2;
-/// A printed line with one of these is at least a warning.
-const WARNING_WORDS: [&str; 5] = ["warn", "error", "fail", "exception", "cannot"];
-/// The words with which common runtimes, sanitizers and servers begin to report their own end.
-const FATAL_WORDS: [&str; 12] = [
-    "panic",
-    "fatal",
-    "sigsegv",
-    "sigabrt",
-    "assertion",
-    "sanitizer: ",
-    "got signal",
-    "crashed by signal",
-    "segmentation fault",
-    "terminate called",
-    "unhandled exception",
-    "exception in thread",
-];
 
 /// The logs of all programs of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -75,44 +60,6 @@ pub enum LogKind {
     Fault,
     /// A call of a client, or its reply.
     Call,
-}
-
-/// The severity of a line of a program.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Severity {
-    /// The line shows no trouble.
-    Ordinary,
-    /// The line mentions trouble, such as `Errors so far: 0`.
-    Warning,
-    /// The line reports an error.
-    Error,
-    /// The line reports why the program ends.
-    Fatal,
-}
-
-impl Severity {
-    /// Returns true if a printed line is [`Self::Fatal`]. This is cheap enough for each line of a run.
-    #[must_use]
-    pub fn is_fatal(text: &str) -> bool {
-        let text = text.to_ascii_lowercase();
-        FATAL_WORDS.iter().any(|words| text.contains(words))
-    }
-
-    /// Guesses the severity of a printed line from its words.
-    #[must_use]
-    pub fn of(text: &str) -> Self {
-        let start = format!("{text:.MAX_ENTRY_CHARS$}").to_lowercase();
-        let mut words = start.split(|it: char| !it.is_alphabetic());
-        if Self::is_fatal(text) {
-            Self::Fatal
-        } else if words.any(|word| word.ends_with("error") || word.ends_with("exception")) {
-            Self::Error
-        } else if WARNING_WORDS.iter().any(|word| start.contains(word)) {
-            Self::Warning
-        } else {
-            Self::Ordinary
-        }
-    }
 }
 
 /// A line that a program has printed or logged.
@@ -161,12 +108,12 @@ pub(super) struct LogCollector {
 }
 
 impl LogCollector {
-    pub(super) fn add_activity(&mut self, at_ns: u64, process: &str, activity: &Activity) {
+    pub(super) fn add_activity(&mut self, at: TrueTime, process: &str, activity: &Activity) {
         if let Some(line) = LogLine::of(activity) {
             let kind = if line.is_warning() { LogKind::Warning } else { LogKind::Log };
-            self.add(at_ns, process, kind, line.text);
+            self.add(at, process, kind, line.text);
         } else if let Activity::Exits(what) | Activity::Undergoes(what) = activity {
-            self.add(at_ns, process, LogKind::Fault, what);
+            self.add(at, process, LogKind::Fault, what);
         }
     }
 
@@ -186,13 +133,13 @@ impl LogCollector {
             Replied => (LogKind::Call, format!("answers {what}")),
             _ => return,
         };
-        self.add(line.at_ns, line.process.as_deref().unwrap_or_default(), kind, &text);
+        self.add(line.at(), line.process.as_deref().unwrap_or_default(), kind, &text);
     }
 
-    fn add(&mut self, at_ns: u64, process: &str, kind: LogKind, text: &str) {
+    fn add(&mut self, at: TrueTime, process: &str, kind: LogKind, text: &str) {
         let text = format!("{text:.MAX_ENTRY_CHARS$}");
         self.count += 1;
-        self.last.push_back(LogEntry { at_ns, process: process.to_owned(), kind, text });
+        self.last.push_back(LogEntry { at_ns: at.0, process: process.to_owned(), kind, text });
         if self.last.len() > LAST_ENTRIES
             && let Some(old) = self.last.pop_front()
             && matches!(old.kind, LogKind::Warning | LogKind::Fault)
@@ -214,7 +161,7 @@ impl LogCollector {
 struct Patterns<'p>(&'p mut BTreeSet<String>);
 
 impl Recorder for Patterns<'_> {
-    fn wants(&mut self, _: u64, _: u64, _: Fingerprint) -> bool {
+    fn wants(&mut self, _: u64, _: TrueTime, _: Fingerprint) -> bool {
         false
     }
 
@@ -224,7 +171,7 @@ impl Recorder for Patterns<'_> {
         true
     }
 
-    fn take_activity(&mut self, _: u64, _: ProcessId, activity: Activity) {
+    fn take_activity(&mut self, _: TrueTime, _: ProcessId, activity: Activity) {
         self.0.extend(LogLine::of(&activity).map(LogLine::pattern));
     }
 }

@@ -94,4 +94,4 @@ pub enum LeaseEvent<B> {
 }
 
 /// Translates an event of the run into a lease event. Returns `None` if it does not matter for leases.
-pub type LeaseEventDecoder<M, B> = fn(&Event<'_, M>) -> Option<LeaseEvent<B>>;
+pub(crate) type LeaseEventDecoder<M, B> = fn(&Event<'_, M>) -> Option<LeaseEvent<B>>;

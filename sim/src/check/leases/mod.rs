@@ -34,7 +34,8 @@ mod parameters;
 mod properties;
 mod watched_node;
 
-pub use event::{Ballot, LeaseAttempt, LeaseEvent, LeaseEventDecoder};
+pub(crate) use event::LeaseEventDecoder;
+pub use event::{Ballot, LeaseAttempt, LeaseEvent};
 pub use parameters::{ExclusionMethod, LeaseParameters};
 pub use properties::{L1, L2, L3};
 
@@ -576,5 +577,3 @@ impl<M: Machine, B: Ballot> CopyableCheck<M> for LeaseCheck<M, B> {
         self.excessive_claim.is_some().fold(into);
     }
 }
-
-pub use crate::compat::check::leases::*;

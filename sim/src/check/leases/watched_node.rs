@@ -108,14 +108,7 @@ impl<B: Ballot> StableHash for WatchedNode<B> {
     fn fold(&self, into: &mut FingerprintHasher) {
         let now = into.reference_time();
         let Self {
-            claim,
-            grants,
-            request,
-            answerable_requests,
-            promised_ballot,
-            silent_until,
-            started_at: _,
-            ..
+            claim, grants, request, answerable_requests, promised_ballot, silent_until, ..
         } = self;
         let Self { may_be_silent_until, has_run, silence_after_restart, current_call, .. } = self;
         let claim = claim.filter(|claim| !claim.until.is_passed(now));

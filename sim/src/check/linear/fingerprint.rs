@@ -6,11 +6,11 @@ use super::{Checker, Sequential};
 use interregnum_core::{FingerprintHasher, StableHash};
 
 /// Data with a fingerprint that can be sent to other threads, as exhaustive search requires.
-pub trait SearchableData: StableHash + Send + Sync {}
+pub(crate) trait SearchableData: StableHash + Send + Sync {}
 impl<T: StableHash + Send + Sync> SearchableData for T {}
 
 /// An object with a checker that can be copied and compared by its fingerprint.
-pub trait CopyableObject:
+pub(crate) trait CopyableObject:
     Sequential<
         Key: SearchableData,
         State: SearchableData,

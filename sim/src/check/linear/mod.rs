@@ -45,8 +45,8 @@ mod violation;
 #[cfg(test)]
 mod tests;
 
-pub use fingerprint::CopyableObject;
-pub use violation::{HistoryViolation, ObservedOperation};
+pub(crate) use fingerprint::CopyableObject;
+pub(crate) use violation::{HistoryViolation, ObservedOperation};
 
 use interregnum_core::StableHash;
 use key_history::{JudgeError, KeyHistory};
@@ -281,7 +281,7 @@ impl<S: Sequential> Checker<S> {
 
     /// Returns the load on the first key for which the budget was used up.
     #[must_use]
-    pub const fn overload(&self) -> Option<Overload> {
+    pub(crate) const fn overload(&self) -> Option<Overload> {
         self.overload
     }
 
@@ -337,5 +337,3 @@ impl<S: Sequential> Checker<S> {
         self.verdict = self.verdict.max(HistoryVerdict::Unknown);
     }
 }
-
-pub use crate::compat::check::linear::*;

@@ -2,10 +2,9 @@
 
 use super::history::{Analysis, Step, TransactionHistory, TransactionId};
 use super::model::IsolationModel;
-use super::wording::{CycleEdge, Wording};
-use crate::check::{
-    Check, EventName, Failure, Property, PropertyCounts, Report, ReportTable, View,
-};
+use super::wording::Wording;
+use crate::check::cause::Cause;
+use crate::check::{Check, EventName, Failure, Property, PropertyCounts, Report, View};
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Client, Event, EventKind, EventKinds};
 use interregnum_core::{CallId, Machine, NodeId, Span};
@@ -23,6 +22,8 @@ pub struct TransactionDecoder<M: Machine> {
     pub reads: fn(&M::Reply) -> Option<Vec<Vec<u64>>>,
     /// Returns true if the reply promises that the transaction has no effect, now or later.
     pub is_refusal: fn(&M::Reply) -> bool,
+    /// Returns the node to which a reply sends its client. Such a reply is a refusal, too.
+    pub redirect: fn(&M::Reply) -> Option<NodeId>,
     /// Returns false for a call that the client makes outside of its session, such as a read from a certain replica.
     pub is_in_session: fn(&M::Call) -> bool,
 }
@@ -55,7 +56,6 @@ struct Recorder {
     early_commit_count: Option<usize>,
     /// True if two transactions have been under way at once before the calm phase.
     has_overlap: bool,
-    cycle: Vec<CycleEdge>,
 }
 
 struct Request {
@@ -83,7 +83,7 @@ impl<M: Machine> TransactionDecoder<M> {
         reads: fn(&M::Reply) -> Option<Vec<Vec<u64>>>,
         is_refusal: fn(&M::Reply) -> bool,
     ) -> Self {
-        Self { steps, reads, is_refusal, is_in_session: |_| true }
+        Self { steps, reads, is_refusal, redirect: |_| None, is_in_session: |_| true }
     }
 }
 
@@ -109,7 +109,6 @@ impl<M: Machine> Isolation<M> {
             next_verdict: MIN_COMMITS,
             early_commit_count: None,
             has_overlap: false,
-            cycle: Vec::new(),
         };
         Self { decoder, recorder }
     }
@@ -140,6 +139,7 @@ impl<M: Machine> Check<M> for Isolation<M> {
                 let answer = match (self.decoder.reads)(reply) {
                     Some(reads) => Answer::Committed(reads),
                     None if (self.decoder.is_refusal)(reply) => Answer::Refused,
+                    None if (self.decoder.redirect)(reply).is_some() => Answer::Refused,
                     None => Answer::Unknown,
                 };
                 self.recorder.on_answer(id, answer, name, report);
@@ -166,10 +166,6 @@ impl<M: Machine> Check<M> for Isolation<M> {
 
     fn tallies(&self) -> Vec<PropertyCounts> {
         vec![self.recorder.counts.clone()]
-    }
-
-    fn tables(&self) -> Vec<ReportTable> {
-        Vec::from_iter(ReportTable::of_cycle(&self.recorder.cycle))
     }
 }
 
@@ -290,9 +286,12 @@ impl Recorder {
         let Some(anomaly) = anomalies.first() else { return };
         let wording = Wording::new(&self.history, anomaly);
         let satisfied = analysis.strongest_models(&self.history);
-        let failure = self.counts.violation(wording.sentence(self.model, &satisfied));
+        let mut failure = self.counts.violation(wording.sentence(self.model, &satisfied));
+        let edges = wording.cycle();
+        if !edges.is_empty() {
+            failure.cause = Cause::Cycle { edges };
+        }
         report.fail(self.with_evidence(failure, &wording));
-        self.cycle = wording.cycle();
     }
 
     fn with_evidence(&self, mut failure: Failure, wording: &Wording<'_>) -> Failure {

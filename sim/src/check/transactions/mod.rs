@@ -40,9 +40,9 @@ mod model;
 mod tests;
 mod wording;
 
-pub use anomaly::{Anomaly, AnomalyKind};
-pub use history::{Step, TransactionHistory, TransactionId};
+pub use anomaly::AnomalyKind;
+pub use history::{Step, TransactionHistory};
 pub use isolation::{Isolation, TransactionDecoder};
 pub use model::IsolationModel;
 #[doc(hidden)]
-pub use wording::CycleEdge;
+pub(crate) use wording::CycleEdge;

@@ -4,7 +4,8 @@ use super::anomaly::{Anomaly, AnomalyKind, Proof, ReadStep};
 use super::graph::{Dependency, Edge};
 use super::history::{End, Step, TransactionHistory, TransactionId};
 use super::model::{IsolationModel, Order};
-use crate::check::ReportTable;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 /// A longer list is shown only by its end.
 const MAX_SHOWN_ELEMENTS: usize = 2;
@@ -12,8 +13,7 @@ const MAX_SHOWN_ELEMENTS: usize = 2;
 const MAX_SHOWN_STEPS: usize = 2;
 
 /// One edge of the cycle that a failure has found, for reports.
-#[doc(hidden)]
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct CycleEdge {
     /// The transaction that must come first, such as `T1`.
@@ -245,32 +245,4 @@ fn shown_list(list: &[u64], focus: Option<usize>) -> String {
         items.push("…".to_owned());
     }
     format!("[{}]", items.join(", "))
-}
-
-/// An outcome can gain no fields, so it stores a cycle as a table. The title and the order of the columns must stay.
-impl ReportTable {
-    const CYCLE_TITLE: &str = "The cycle of transactions";
-
-    pub(super) fn of_cycle(cycle: &[CycleEdge]) -> Option<Self> {
-        let mut rows = Vec::new();
-        for CycleEdge { from, to, kind, reason } in cycle.iter().cloned() {
-            rows.push(vec![from, to, kind, reason]);
-        }
-        let columns = ["First", "Then", "Dependency", "Reason"].map(str::to_owned).into();
-        let title = Self::CYCLE_TITLE.to_owned();
-        (!rows.is_empty()).then_some(Self { title, columns, rows, left_out: 0 })
-    }
-
-    /// Returns no edges for other tables.
-    pub(crate) fn to_cycle(&self) -> Vec<CycleEdge> {
-        let mut cycle = Vec::new();
-        if self.title == Self::CYCLE_TITLE {
-            for row in &self.rows {
-                if let Ok([from, to, kind, reason]) = <[String; 4]>::try_from(row.clone()) {
-                    cycle.push(CycleEdge { from, to, kind, reason });
-                }
-            }
-        }
-        cycle
-    }
 }

@@ -328,5 +328,3 @@ impl<S: ExplorableSystem> Model for ClusterModel<'_, S> {
         state.weight()
     }
 }
-
-pub use crate::compat::explore::cluster::*;

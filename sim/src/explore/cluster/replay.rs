@@ -10,11 +10,10 @@ use crate::check::Failure;
 use crate::check::common::PANIC;
 use crate::cluster::clock::TrueTime;
 use crate::explore::StepResult;
-use crate::outcome::{Observed, Outcome};
+use crate::outcome::undeployable_outcome;
+use crate::outcome::{Observed, Outcome, Violation};
 use crate::record::trace::{Recorder, Tracer};
-use crate::run::conclude::{
-    describe_violation, mark_violation, property_outcome, tallies, undeployable_outcome,
-};
+use crate::run::conclude::{mark_violation, property_outcome, tallies};
 use crate::run::observers::Observers;
 use crate::scenario::search::{ExploreSettings, SearchEvent, SearchStep};
 use crate::system::{ExplorableSystem, Setup};
@@ -43,8 +42,8 @@ pub(super) fn replay<S: ExplorableSystem>(
         system.checks(setup),
         recorder.map(|recorder| Tracer::new(recorder, S::glance)),
     );
-    observers.ends_claims = S::ends_claims;
-    observers.parts = system.parts();
+    observers.ends_claims = S::CLASSIFIER.ends_claims;
+    observers.parts = system.description().parts;
     let mut workspace = ClusterWorkspace::new(&model, Some(observers));
     let observed = catch_panic(|| apply_choices(&model, &mut workspace, choices));
     let observed = observed.unwrap_or_else(|failure| match failure {
@@ -120,7 +119,7 @@ fn outcome_of_replay<M: Machine>(
         _ => failure,
     };
     let violation =
-        failure.map(|(failure, at)| describe_violation(failure, at, observers.failure_event()));
+        failure.map(|(failure, at)| Violation::new(failure, at, observers.failure_event()));
     if let Some(violation) = &violation {
         mark_violation(violation, &mut highlights, &mut highlights_gap);
     }

@@ -93,7 +93,7 @@ impl<S: ExplorableSystem> SearchFunctions<S> {
 impl<S: ExplorableSystem<Process: SharesDisks> + Clone> SearchFunctions<S> {
     /// Returns the functions for a system with shared disks. In a search, each disk is a process.
     #[must_use]
-    pub fn with_disks_as_processes() -> Self {
+    pub(crate) fn with_disks_as_processes() -> Self {
         Self {
             explore: |system, setup, options| {
                 let setup = DisksAsProcesses::setup(&setup);

@@ -152,7 +152,7 @@ impl<M: Explorable> ClusterWorkspace<'_, M> {
         let to = cluster.process_at(node_index).id;
         let asked = Event::Asked { client, id, to, call };
         scheduler.see(cluster, &asked);
-        cluster.deliver_call(node_index, (id, call.clone()), &mut scheduler);
+        cluster.deliver_call(node_index, id, call.clone(), &mut scheduler);
         Some(())
     }
 

@@ -70,8 +70,8 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
         let client_count = u32::try_from(model.script.len()).unwrap_or(u32::MAX);
         let clock = |_: NodeId| (0, Clock::standing(LocalTime(0)));
         let mut cluster = Cluster::new(deployment, node_count, client_count, 1, &clock);
-        if let Some(mutant) = setup.mutant {
-            cluster.plant_bug(mutant.id);
+        if let Some(bug) = setup.mutant {
+            cluster.plant_bug(bug.id);
         }
         let checks = model.system.checks(setup);
         let checks = checks.into_iter().filter_map(|check| check.branching()).collect();
@@ -86,7 +86,7 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
             now: TrueTime::ZERO,
             observers,
             has_time: model.bounds.time.is_some(),
-            ends_claims: S::ends_claims,
+            ends_claims: S::CLASSIFIER.ends_claims,
             is_refusal: S::is_refusal,
             next: NextState {
                 changed_node: 0,

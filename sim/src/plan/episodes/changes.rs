@@ -1,7 +1,7 @@
 //! Episodes with changes of members. Their faults name nodes by roles, because the members are not known in advance.
 
 use super::kinds::{SYNCED, UNSYNCED, WRITTEN};
-use super::script::{Script, when};
+use super::script::{Script, reached_by, when};
 use super::{add_background, random_longest_time};
 use crate::cluster::rng::SeededRng;
 use crate::plan::FaultList;
@@ -9,8 +9,8 @@ use crate::plan::cluster_info::ClusterInfo;
 use crate::plan::fault_generator::FaultGenerator;
 use crate::plan::kind_options::is_left_to_episodes;
 use crate::scenario::{
-    Chaos, ChaosLimits, DiskErrors, DiskOperation, Fault, MemberChange, Members, Partition, Ratio,
-    Target,
+    Chaos, ChaosLimits, DiskErrors, DiskOperation, Fault, FaultKind, MemberChange, Members,
+    Partition, Ratio, Target,
 };
 use interregnum_core::Span;
 
@@ -57,13 +57,14 @@ pub(in crate::plan) fn random_changes(
 /// Disks and clocks fail during a change, and the nodes that restart in it cannot read some of their records.
 fn add_failing_hardware(script: &mut Script<'_>, chaos: &Chaos, change_at: Span) {
     let cluster = script.cluster;
-    let chaos = Chaos { limits: ChaosLimits::Tolerated, ..chaos.clone() };
+    let mut chaos = chaos.clone();
+    chaos.limits = ChaosLimits::Tolerated;
     script.now = change_at;
     if script.percent(50) {
         let ratio = Ratio::ppm(100_000 * script.up_to(4));
         let only = Some(DiskOperation::Read);
-        let disk_error = Some(DiskErrors { target: Target::All, ratio, only, from: None });
-        script.add(Fault { disk_error, ..Fault::default() }, script.longest);
+        let errors = DiskErrors { target: Target::All, ratio, only, from: None };
+        script.add(FaultKind::DiskError(errors).into(), script.longest);
     }
     for &kind in cluster.kinds.iter().filter(|kind| !is_left_to_episodes(**kind)) {
         if script.percent(20) {
@@ -164,14 +165,14 @@ fn competing(script: &mut Script<'_>) -> MemberChange {
         let target = Box::new(Target::Together(vec![to.clone(), heard]));
         let from = Some(Target::OtherThan { target, random });
         let partition = Partition { from, to: Some(to.clone()), ..Partition::default() };
-        Fault { partition: Some(partition), ..Fault::default() }
+        Fault::from(FaultKind::Partition(partition))
     };
     script.add(Fault::isolate(side.clone()), away);
     script.add(deaf(&side, voter.clone()), away + rejoined);
     // By now the entries from before the cut are written.
     let settled = script.cluster.round_trip.times(3);
     script.wait(settled);
-    let after_vote = Fault { reached_by: Some(voter.clone()), ..deaf(&voter, leader(script)) };
-    script.add(when(after_vote, SYNCED, 1, away), away + rejoined);
+    let after_vote = when(deaf(&voter, leader(script)), SYNCED, 1, away);
+    script.add(reached_by(after_vote, voter.clone()), away + rejoined);
     change(script)
 }

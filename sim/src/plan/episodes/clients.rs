@@ -4,12 +4,12 @@ use super::script::Script;
 use crate::cluster::rng::SeededRng;
 use crate::plan::FaultList;
 use crate::plan::cluster_info::ClusterInfo;
-use crate::scenario::{Fault, NamedKind, Target};
+use crate::scenario::{ChaosKind, Fault, Target};
 use interregnum_core::Span;
 
 /// Returns the faults of one run. Most runs get none, unless the scenario names this kind.
 pub(in crate::plan) fn random_faults(cluster: &ClusterInfo<'_>, mut rng: SeededRng) -> FaultList {
-    let is_requested = cluster.requested_kinds.contains(&NamedKind::ReadsOnly);
+    let is_requested = cluster.requested_kinds.contains(&ChaosKind::ReadsOnly);
     if !rng.chance(cluster.odds.reading_clients) && !is_requested {
         return Vec::new();
     }

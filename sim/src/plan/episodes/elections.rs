@@ -6,7 +6,8 @@
 use super::files::failing_disk;
 use super::kinds::{SYNCED, UNSYNCED};
 use super::script::{Script, only, when, when_at};
-use crate::scenario::{ChaosKind, Fault, SeamSide, SeamTrigger, Target};
+use crate::plan::episodes::script::AtSeam;
+use crate::scenario::{ChaosKind, Fault, SeamTrigger, Target};
 use interregnum_core::Span;
 
 pub(super) fn holder_of(role: &str) -> Target {
@@ -116,7 +117,7 @@ pub(super) fn rival_candidates(script: &mut Script<'_>) {
     script.add(only(Fault::clog(second), None, Some(voter.into())), late);
     if script.percent(70) {
         let stop = script.stop(voter.into());
-        let moment = script.one_of([SYNCED, (SeamSide::After, SeamTrigger::SEND)]);
+        let moment = script.one_of([SYNCED, AtSeam::after(SeamTrigger::SEND)]);
         let nth = script.up_to(4);
         script.add_brief(when_at(voter, stop, moment, nth, apart));
     }

@@ -8,11 +8,11 @@ use super::script::{AtSeam, Script, when, when_at};
 use crate::cluster::rng::SeededRng;
 use crate::plan::FaultList;
 use crate::plan::cluster_info::ClusterInfo;
-use crate::scenario::{ChaosKind, DiskOperation, Fault, SeamSide, SeamTrigger};
+use crate::scenario::{ChaosKind, DiskOperation, Fault, FaultKind, SeamTrigger};
 use interregnum_core::Span;
 
-const PRINTED: AtSeam = (SeamSide::After, SeamTrigger::PRINT);
-const SENT: AtSeam = (SeamSide::After, SeamTrigger::SEND);
+const PRINTED: AtSeam<'static> = AtSeam::after(SeamTrigger::PRINT);
+const SENT: AtSeam<'static> = AtSeam::after(SeamTrigger::SEND);
 
 /// The server gets many faults, because its files are all that it has.
 pub(in crate::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: SeededRng) -> FaultList {
@@ -45,7 +45,7 @@ pub(in crate::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: SeededRng) 
 }
 
 /// Returns the moment after a program has told the world something.
-fn answer(script: &mut Script<'_>) -> AtSeam {
+fn answer(script: &mut Script<'_>) -> AtSeam<'static> {
     if script.cluster.node_count > 1 && script.percent(80) { SENT } else { PRINTED }
 }
 
@@ -53,7 +53,7 @@ fn answer(script: &mut Script<'_>) -> AtSeam {
 fn power_failure_at(
     script: &mut Script<'_>,
     node: u8,
-    moment: AtSeam,
+    moment: AtSeam<'static>,
     nth: u32,
     within: Span,
 ) -> Fault {
@@ -85,7 +85,7 @@ fn power_failure_in_recovery(script: &mut Script<'_>, node: u8, within: Span) {
     script.add(stop, within + Span::micros(1));
     script.wait(within);
     let answer = answer(script);
-    let rare_change = (SeamSide::After, script.one_of(SeamTrigger::RARE_CHANGES));
+    let rare_change = AtSeam::after(script.one_of(SeamTrigger::RARE_CHANGES));
     let moment =
         script.one_of([UNSYNCED, UNSYNCED, UNSYNCED, WRITTEN, rare_change, answer, answer]);
     let nth = script.one_of([1, 1, 1, 2, 2, 3, 4, 6]);
@@ -100,7 +100,7 @@ pub(super) fn failing_disk(script: &mut Script<'_>, node: u8) -> Fault {
         return Fault::full_disk(node.into());
     }
     let mut fault = Fault::disk_error(node.into(), script.one_of([30, 100, 100]));
-    if let Some(errors) = &mut fault.disk_error {
+    if let FaultKind::DiskError(errors) = &mut fault.kind {
         errors.only = Some(script.one_of([DiskOperation::Write, DiskOperation::Sync]));
     }
     fault
@@ -135,7 +135,7 @@ fn at_rare_change(script: &mut Script<'_>, seam: &'static str, has_errors: bool)
         script.wait_within(length.mul_div_floor(3, 4));
     }
     let node = script.program_node();
-    let moment = (SeamSide::After, seam);
+    let moment = AtSeam::after(seam);
     let nth = script.one_of([1, 1, 1, 2, 3, 5]);
     if has_errors && script.percent(30) {
         let fault = when_at(node, failing_disk(script, node).once(), moment, nth, length);

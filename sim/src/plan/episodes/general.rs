@@ -1,7 +1,8 @@
 //! Episodes that aim at no particular bug. Each draws many independent choices, and so reaches schedules that the other episodes lack.
 
 use super::script::{Script, of_class, one_way, only, when_at};
-use crate::scenario::{Fault, LinkKind, SeamSide, SeamTrigger, Target};
+use crate::plan::episodes::script::AtSeam;
+use crate::scenario::{Fault, LinkKind, SeamTrigger, Target};
 
 /// The most cuts of single links in one episode.
 const MAX_CUTS: u32 = 16;
@@ -31,7 +32,7 @@ pub(super) fn flickering_links(script: &mut Script<'_>) {
         if script.percent(30) {
             // The link then fails between two messages of one step, or just after a vote.
             let sender = script.one_of([from, to]);
-            cut = when_at(sender, cut, (SeamSide::After, SeamTrigger::SEND), script.up_to(4), rest);
+            cut = when_at(sender, cut, AtSeam::after(SeamTrigger::SEND), script.up_to(4), rest);
         }
         let cut_time = script.rng.log_uniform(length.mul_div_floor(1, 8), length);
         script.add(cut, cut_time);

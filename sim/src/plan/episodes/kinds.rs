@@ -2,17 +2,17 @@
 
 use super::script::{AtSeam, Script, one_way, only, when, when_at};
 use crate::scenario::{
-    ChaosKind, Fault, LinkKind, Partition, PartitionShape, START_SEAM, SYNC_SEAM, SeamSide, Target,
-    WRITE_SEAM,
+    ChaosKind, Fault, FaultKind, LinkKind, Partition, PartitionShape, START_SEAM, SYNC_SEAM,
+    Target, WRITE_SEAM,
 };
 use interregnum_core::Span;
 
-const UNWRITTEN: AtSeam = (SeamSide::Before, WRITE_SEAM);
-pub(super) const WRITTEN: AtSeam = (SeamSide::After, WRITE_SEAM);
-pub(super) const UNSYNCED: AtSeam = (SeamSide::Before, SYNC_SEAM);
-pub(super) const SYNCED: AtSeam = (SeamSide::After, SYNC_SEAM);
-const STARTING: AtSeam = (SeamSide::Before, START_SEAM);
-const STARTED: AtSeam = (SeamSide::After, START_SEAM);
+const UNWRITTEN: AtSeam<'static> = AtSeam::before(WRITE_SEAM);
+pub(super) const WRITTEN: AtSeam<'static> = AtSeam::after(WRITE_SEAM);
+pub(super) const UNSYNCED: AtSeam<'static> = AtSeam::before(SYNC_SEAM);
+pub(super) const SYNCED: AtSeam<'static> = AtSeam::after(SYNC_SEAM);
+const STARTING: AtSeam<'static> = AtSeam::before(START_SEAM);
+const STARTED: AtSeam<'static> = AtSeam::after(START_SEAM);
 
 /// Two successive quorums share one node, and that node restarts between them. Only its disk then tells the second quorum
 /// what the first one did.
@@ -68,7 +68,7 @@ fn absence(script: &mut Script<'_>, nodes: Target, cut_percent: u32) -> Fault {
         true => Fault::pause(nodes.clone()),
         false => only(script.hold(nodes.clone(), spread, spread), Some(LinkKind::Nodes), None),
     };
-    let is_allowed = late.chaos_kind().is_some_and(|kind| script.cluster.allows(kind));
+    let is_allowed = script.cluster.allows_fault(&late);
     if script.percent(cut_percent) || !is_allowed { Fault::isolate(nodes) } else { late }
 }
 
@@ -173,8 +173,8 @@ pub(super) fn stop_at_seam(script: &mut Script<'_>) {
         own_seam = None;
     }
     let common = script.one_of([WRITTEN, UNSYNCED, UNSYNCED, SYNCED]);
-    let (side, seam) = script.at_disk(common);
-    let moment = (side, own_seam.unwrap_or(seam));
+    let AtSeam { side, seam } = script.at_disk(common);
+    let moment = AtSeam { side, seam: own_seam.unwrap_or(seam) };
     let stop =
         if moment == UNSYNCED { script.power_loss(Target::All) } else { script.stop(Target::All) };
     let within = script.short().times(2);
@@ -252,8 +252,8 @@ pub(super) fn deposed_leader(script: &mut Script<'_>) {
             let shape =
                 shape.filter(|shape| form == 3 && shape.min_nodes() <= script.cluster.member_count);
             if shape.is_some() {
-                let partition = Some(Partition { shape, ..Partition::default() });
-                script.add(Fault { partition, ..Fault::default() }, away + after);
+                let partition = Partition { shape, ..Partition::default() };
+                script.add(FaultKind::Partition(partition).into(), away + after);
             }
             let pause = script.within_step(Fault::pause(leader.clone()));
             script.add(pause, away);

@@ -23,7 +23,7 @@ use super::FaultList;
 use super::cluster_info::ClusterInfo;
 use super::spread::Spread;
 use crate::cluster::rng::{RandomSource, SeededRng};
-use crate::scenario::{ChaosKind, Fault, LinkKind, NamedKind, Ratio, Target};
+use crate::scenario::{ChaosKind, Fault, FaultKind, LinkKind, Ratio, Target};
 use crate::system::plan_odds as odds;
 use interregnum_core::Span;
 use script::{Script, only, random_delay};
@@ -103,7 +103,7 @@ pub(super) fn random_faults(
         all.extend(&EPISODES);
         if cluster.odds.has_general_episodes {
             all.extend(&GENERAL_EPISODES);
-            if SeededRng::new(seed, RandomSource::LATE_MESSAGES).chance(RUNS_WITH_LATE_MESSAGES) {
+            if SeededRng::new(seed, RandomSource::LateMessages).chance(RUNS_WITH_LATE_MESSAGES) {
                 all.push(&LATE_MESSAGES);
             }
         }
@@ -193,7 +193,7 @@ fn add_background(script: &mut Script<'_>) {
         script.add(Fault::duplication(Target::All, percent), chaos_length);
     }
     if script.cluster.has_old_replies && script.percent(odds::BACKGROUND_OLD_REPLIES) {
-        let copies = NamedKind::OldReplies.on(Target::All, 25 * script.up_to(4));
+        let copies = Fault::special(ChaosKind::OldReplies, Target::All, 25 * script.up_to(4));
         script.add(copies, chaos_length);
     }
     if script.percent(odds::BACKGROUND_LOSS) {
@@ -204,7 +204,7 @@ fn add_background(script: &mut Script<'_>) {
         let spread = script.rng.log_uniform(round_trip.times(2), round_trip.times(64));
         let mut hold =
             only(script.hold(Target::All, Span::ZERO, spread), Some(LinkKind::Nodes), None);
-        if let Some(hold) = &mut hold.hold {
+        if let FaultKind::Hold(hold) = &mut hold.kind {
             hold.ratio = Ratio::ppm(100_000 * script.up_to(6));
         }
         script.add(hold, hindered_time);
@@ -218,7 +218,7 @@ fn add_background(script: &mut Script<'_>) {
             mean = mean.min(round_trip.times(8));
         }
         let extra = random_delay(Span::ZERO, mean);
-        if let Some(slow) = &mut slow.slow_disk {
+        if let FaultKind::SlowDisk(slow) = &mut slow.kind {
             slow.extra = extra;
         }
         script.add(slow, hindered_time);
@@ -274,7 +274,7 @@ mod tests {
             needs_warm_up: false,
             parts: &["main", "proxy"],
             seams: vec!["send", "reply"],
-            tolerance: Tolerance::of(ChaosKind::ALL),
+            tolerance: Tolerance::of(ChaosKind::GENERAL),
             expendable_nodes: NodeSet::EMPTY,
             has_periods: false,
             may_be_sick: false,
@@ -290,7 +290,7 @@ mod tests {
     #[test]
     fn every_episode_is_drawn_and_faults_stay_few_in_a_run_of_any_length() {
         for length in [Span::nanos(1), Span::secs(5), Span::secs(10), Span::secs(86_400)] {
-            let cluster = cluster(ChaosKind::ALL, Span::millis(9), length);
+            let cluster = cluster(ChaosKind::GENERAL, Span::millis(9), length);
             let runs = Vec::from_iter((0..100).map(|seed| draw(&cluster, seed)));
             if length > Span::nanos(1) {
                 for (name, ..) in EPISODES.iter().chain(&GENERAL_EPISODES) {
@@ -307,9 +307,9 @@ mod tests {
     #[test]
     fn the_background_leaves_half_of_a_long_run_unhindered() {
         for (seconds, hindered) in [(20, 20), (3_600, 1_800)] {
-            let cluster = cluster(ChaosKind::ALL, Span::millis(9), Span::secs(seconds));
+            let cluster = cluster(ChaosKind::GENERAL, Span::millis(9), Span::secs(seconds));
             let faults = (0..50).flat_map(|seed| draw(&cluster, seed).0);
-            let slow_disks = faults.filter(|fault| fault.slow_disk.is_some());
+            let slow_disks = faults.filter(|fault| fault.is(ChaosKind::SlowDisk));
             let longest = slow_disks.filter_map(|fault| fault.lasts).max().unwrap();
             assert_eq!(longest.0, Span::secs(hindered));
         }
@@ -327,7 +327,8 @@ mod tests {
     #[test]
     fn times_scale_with_the_round_trip() {
         let median_length = |factor: u64| {
-            let cluster = cluster(ChaosKind::ALL, Span::millis(9 * factor), Span::secs(5 * factor));
+            let cluster =
+                cluster(ChaosKind::GENERAL, Span::millis(9 * factor), Span::secs(5 * factor));
             let faults = (0..50).flat_map(|seed| draw(&cluster, seed).0);
             let mut lengths = Vec::from_iter(faults.filter_map(|fault| fault.lasts));
             lengths.sort();

@@ -1,7 +1,7 @@
 //! The episodes that aim at the messages and replies of a node.
 
 use super::kinds::WRITTEN;
-use super::script::{Script, one_way, only, when, when_at};
+use super::script::{Script, one_way, only, reached_by, when, when_at};
 use crate::scenario::{Fault, LinkKind, Target};
 use interregnum_core::Span;
 
@@ -73,7 +73,9 @@ pub(super) fn restarts_after_answers(script: &mut Script<'_>) {
         let stop = script.stop(if form <= 2 { node.into() } else { Target::All });
         let mut stop = when(stop, script.output(), script.up_to(3), gap);
         // All nodes stop, because a quorum may have seen the read.
-        stop.reached_by = (form == 4).then_some(Target::All);
+        if form == 4 {
+            stop = reached_by(stop, Target::All);
+        }
         script.add_brief(stop);
         script.wait(gap);
     }

@@ -5,7 +5,7 @@ use super::script::Script;
 use crate::cluster::rng::SeededRng;
 use crate::plan::FaultList;
 use crate::plan::cluster_info::ClusterInfo;
-use crate::scenario::NamedKind;
+use crate::scenario::Fault;
 use interregnum_core::Span;
 
 /// Chooses the pace of episodes. The shorter times suit fast elections. With the longer ones, half of the long faults outlast
@@ -27,7 +27,7 @@ pub(in crate::plan) fn random_rests(cluster: &ClusterInfo<'_>, rng: SeededRng) -
                 Some(role) if script.percent(30) => holder_of(role),
                 _ => script.programs(),
             };
-            script.add(NamedKind::ThreadRests.on(target, 100), longest);
+            script.add(Fault::thread_rests(target), longest);
         }
         script.wait(longest);
     }

@@ -4,8 +4,8 @@ use crate::cluster::rng::SeededRng;
 use crate::plan::FaultList;
 use crate::plan::cluster_info::ClusterInfo;
 use crate::scenario::{
-    ChaosKind, Delay, Duration, Fault, HeldMessages, LinkKind, MessageFilter, NamedKind, Partition,
-    Ratio, SeamSide, SeamTrigger, Target, WRITE_SEAM,
+    AffectedLinks, ChaosKind, Delay, Duration, Fault, FaultKind, HeldMessages, LinkKind,
+    MessageFilter, Partition, Ratio, SeamSide, SeamTrigger, Target, WRITE_SEAM,
 };
 use interregnum_core::Span;
 
@@ -13,7 +13,21 @@ use interregnum_core::Span;
 const USUAL_CLIENT_TIMEOUT: Span = Span::secs(1);
 
 /// A side of a seam.
-pub(in crate::plan) type AtSeam = (SeamSide, &'static str);
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::plan) struct AtSeam<'s> {
+    pub(in crate::plan) side: SeamSide,
+    pub(in crate::plan) seam: &'s str,
+}
+
+impl<'s> AtSeam<'s> {
+    pub(in crate::plan) const fn before(seam: &'s str) -> Self {
+        Self { side: SeamSide::Before, seam }
+    }
+
+    pub(in crate::plan) const fn after(seam: &'s str) -> Self {
+        Self { side: SeamSide::After, seam }
+    }
+}
 
 /// The faults of the episodes so far.
 pub(in crate::plan) struct Script<'s> {
@@ -141,8 +155,8 @@ impl Script<'_> {
     }
 
     /// Returns this moment of a sync, or the moment after a write if the disks are shared. Their syncs are no seam.
-    pub(in crate::plan) const fn at_disk(&self, moment: AtSeam) -> AtSeam {
-        if self.cluster.has_shared_disks { (SeamSide::After, WRITE_SEAM) } else { moment }
+    pub(in crate::plan) const fn at_disk(&self, moment: AtSeam<'static>) -> AtSeam<'static> {
+        if self.cluster.has_shared_disks { AtSeam::after(WRITE_SEAM) } else { moment }
     }
 
     /// Returns two random halves of the other nodes of each kind. With an odd number, each forms a majority with `node`.
@@ -171,7 +185,7 @@ impl Script<'_> {
     pub(in crate::plan) fn allows(&self, fault: &Fault) -> bool {
         let is_empty = |target: &Target| matches!(target, Target::Nodes(nodes) if nodes.is_empty());
         self.cluster.allows_fault(fault)
-            && !fault.targets().into_iter().chain(&fault.reached_by).any(is_empty)
+            && !fault.targets().into_iter().chain(fault.reached_by()).any(is_empty)
     }
 
     /// Adds a fault that is over in a moment, and returns its length.
@@ -200,17 +214,12 @@ impl Script<'_> {
     /// In half of the cases, lets a fault that stops or pauses processes begin after 0 to 3 effects of a step.
     pub(in crate::plan) fn within_step(&mut self, mut fault: Fault) -> Fault {
         let count = self.percent(50).then(|| self.up_to(4) - 1);
-        if let Some(crash) = &mut fault.crash {
-            crash.after_effects = count;
-        }
-        if let Some(pause) = &mut fault.pause {
-            pause.after_effects = count;
-        }
-        if let Some(loss) = &mut fault.power_loss {
-            loss.after_effects = count;
-        }
-        if let Some(torn) = &mut fault.torn_write {
-            torn.after_effects = count;
+        match &mut fault.kind {
+            FaultKind::Crash(crash) => crash.after_effects = count,
+            FaultKind::Pause(pause) => pause.after_effects = count,
+            FaultKind::PowerLoss(loss) => loss.after_effects = count,
+            FaultKind::TornWrite(torn) => torn.after_effects = count,
+            _ => {}
         }
         fault
     }
@@ -219,14 +228,13 @@ impl Script<'_> {
     pub(in crate::plan) fn hold(&mut self, target: Target, min: Span, spread: Span) -> Fault {
         let ratio = Ratio::ppm(250_000 * self.up_to(4));
         let extra = random_delay(min, spread);
-        let hold = Some(HeldMessages { ratio, extra, target: Some(target), only: None });
-        Fault { hold, ..Fault::default() }
+        FaultKind::Hold(HeldMessages { ratio, extra, target: Some(target), only: None }).into()
     }
 
     /// Returns the moment after a message or a reply.
-    pub(in crate::plan) fn output(&mut self) -> AtSeam {
+    pub(in crate::plan) fn output(&mut self) -> AtSeam<'static> {
         let is_reply = self.cluster.has_calls && self.percent(50);
-        (SeamSide::After, if is_reply { SeamTrigger::REPLY } else { SeamTrigger::SEND })
+        AtSeam::after(if is_reply { SeamTrigger::REPLY } else { SeamTrigger::SEND })
     }
 
     /// Adds a fault that delivers the replies to `node` when it asks alike again: copies, or those of some peers themselves.
@@ -235,12 +243,13 @@ impl Script<'_> {
             return;
         }
         let [half, _] = self.halves(node);
-        let (fault, peer) =
-            match self.cluster.allows_named(NamedKind::OldReplies) && self.percent(85) {
-                true => (Fault::duplication(node.into(), self.one_of([50, 100, 100])), None),
-                false => (Fault::clog(node.into()), Some(half)),
-            };
-        self.add(of_class(fault, MessageFilter::OLD_REPLIES, peer), length);
+        let fault = if self.cluster.allows(ChaosKind::OldReplies) && self.percent(85) {
+            Fault::special(ChaosKind::OldReplies, node.into(), self.one_of([50, 100, 100]))
+        } else {
+            let links = AffectedLinks { target: Some(node.into()), peer: Some(half) };
+            FaultKind::WithheldReplies(links).into()
+        };
+        self.add(fault, length);
     }
 
     /// Returns a random client, if there is one.
@@ -257,11 +266,12 @@ pub(in crate::plan) fn random_delay(min: Span, spread: Span) -> Delay {
 /// Lets a fault wait for a seam.
 pub(in crate::plan) fn when(
     fault: Fault,
-    (side, seam): (SeamSide, &str),
+    AtSeam { side, seam }: AtSeam<'_>,
     nth: u32,
     within: Span,
 ) -> Fault {
-    let when = SeamTrigger { seam: seam.to_owned(), side, nth, within: Some(Duration(within)) };
+    let within = Some(Duration(within));
+    let when = SeamTrigger { seam: seam.to_owned(), side, nth, within, reached_by: None };
     Fault { when: Some(when), ..fault }
 }
 
@@ -269,11 +279,19 @@ pub(in crate::plan) fn when(
 pub(in crate::plan) fn when_at(
     node: u8,
     fault: Fault,
-    moment: (SeamSide, &str),
+    moment: AtSeam<'_>,
     nth: u32,
     within: Span,
 ) -> Fault {
-    Fault { reached_by: Some(node.into()), ..when(fault, moment, nth, within) }
+    reached_by(when(fault, moment, nth, within), node.into())
+}
+
+/// Lets a fault that waits for a seam watch these processes, and then hit its own targets.
+pub(in crate::plan) fn reached_by(mut fault: Fault, processes: Target) -> Fault {
+    if let Some(when) = &mut fault.when {
+        when.reached_by = Some(processes);
+    }
+    fault
 }
 
 /// Limits a fault of messages to one kind of links, or to those with some peers.
@@ -288,11 +306,11 @@ pub(in crate::plan) fn of_class(fault: Fault, class: &str, peer: Option<Target>)
 /// Cuts the links in one direction.
 pub(in crate::plan) fn one_way(from: Target, to: Target) -> Fault {
     let partition = Partition { from: Some(from), to: Some(to), ..Partition::default() };
-    Fault { partition: Some(partition), ..Fault::default() }
+    FaultKind::Partition(partition).into()
 }
 
 fn filtered(mut fault: Fault, only: Option<MessageFilter>) -> Fault {
-    if let Some(filter) = fault.message_filter_mut() {
+    if let Some(filter) = fault.kind.message_filter_mut() {
         *filter = only;
     }
     fault

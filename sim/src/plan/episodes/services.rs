@@ -1,12 +1,11 @@
-//! The named kinds of faults, and the faults of other services than the store. Also the episode for the users of a service.
+//! The special kinds of faults, and the faults of other services than the store. Also the episode for the users of a service.
 
-use super::script::{Script, of_class, when, when_at};
+use super::script::{Script, when, when_at};
 use crate::cluster::rng::SeededRng;
 use crate::plan::FaultList;
 use crate::plan::cluster_info::ClusterInfo;
-use crate::scenario::{
-    ChaosKind, Fault, FaultFamily, NamedKind, SeamSide, SeamTrigger, SocketFault, Target,
-};
+use crate::plan::episodes::script::AtSeam;
+use crate::scenario::{ChaosKind, Fault, FaultFamily, SeamTrigger, SocketFault, Target};
 use interregnum_core::Span;
 
 /// Chooses some classes. Each hits a few requests of the whole run, or many of one node for a while.
@@ -16,7 +15,7 @@ pub(in crate::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: SeededRng) 
     for class in &cluster.service_faults {
         script.now = Span::ZERO;
         // A class is on in a third of the runs. If `chaos.kinds` lists it, it is on in two thirds, or in all if the run would
-        // have no basic faults.
+        // have no general faults.
         let is_listed = cluster.requested_kinds.iter().any(|kind| kind.class() == *class);
         let choice_count = match (is_listed, cluster.kinds.is_empty()) {
             (false, _) => 6,
@@ -25,15 +24,16 @@ pub(in crate::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: SeededRng) 
         };
         match script.up_to(choice_count) {
             1 => {
-                let fault = Fault::loss(Target::All, script.one_of([2, 10, 30]));
-                script.add(of_class(fault, class, None), cluster.chaos_length);
+                let fault = Fault::of_service(class, Target::All, script.one_of([2, 10, 30]));
+                script.add(fault, cluster.chaos_length);
             }
             2 => {
                 for _ in 0..3 {
-                    let fault = Fault::loss(script.node().into(), script.one_of([30, 100]));
+                    let fault =
+                        Fault::of_service(class, script.node().into(), script.one_of([30, 100]));
                     let rest = script.wait_within(longest);
                     let length = script.any_time();
-                    script.add(of_class(fault, class, None), length);
+                    script.add(fault, length);
                     script.wait(rest);
                 }
             }
@@ -42,7 +42,7 @@ pub(in crate::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: SeededRng) 
     }
     let socket_fault_percent =
         if cluster.allows(ChaosKind::Partition) { cluster.odds.socket_fault_percent } else { 70 };
-    for fault in cluster.requested_kinds.iter().filter_map(|kind| kind.socket_fault()) {
+    for fault in cluster.requested_kinds.iter().copied().filter_map(SocketFault::of) {
         // It costs a run no time, because it only changes the restarts that other faults cause.
         let is_free = fault == SocketFault::NewAddress && cluster.odds.composes_episodes;
         if cluster.kinds.is_empty() || is_free || script.percent(socket_fault_percent) {
@@ -50,8 +50,10 @@ pub(in crate::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: SeededRng) 
         }
     }
     for &kind in &cluster.requested_kinds {
-        if kind == NamedKind::UnknownName {
-            script.faults.push(Box::new(kind.on(Target::All, 100).lasting(cluster.chaos_length)));
+        if kind == ChaosKind::UnknownName {
+            script.faults.push(Box::new(
+                Fault::special(kind, Target::All, 100).lasting(cluster.chaos_length),
+            ));
         }
         if kind.family() == FaultFamily::Replies {
             add_kept_replies(&mut script, kind);
@@ -61,11 +63,11 @@ pub(in crate::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: SeededRng) 
 }
 
 /// Keeps the replies to one node for a period in each quarter. Episodes do that, too, but only in some runs with crashes.
-fn add_kept_replies(script: &mut Script<'_>, kind: NamedKind) {
+fn add_kept_replies(script: &mut Script<'_>, kind: ChaosKind) {
     for quarter in 0..4 {
         script.now = script.longest.times(quarter);
         script.wait_within(script.longest);
-        let fault = kind.on(script.node().into(), 100);
+        let fault = Fault::special(kind, script.node().into(), 100);
         let length = script.long();
         script.add(fault, length);
     }
@@ -110,11 +112,9 @@ pub(super) fn stalled_writer(script: &mut Script<'_>) {
     let nth = script.up_to(3);
     let before = script.long();
     script.wait(before);
-    let write = (SeamSide::Before, SeamTrigger::SERVICE_WRITE);
+    let write = AtSeam::before(SeamTrigger::SERVICE_WRITE);
     let fault = match script.up_to(4) {
-        1 => {
-            when_at(node, Fault::clog(node.into()), (SeamSide::After, SeamTrigger::SEND), nth, away)
-        }
+        1 => when_at(node, Fault::clog(node.into()), AtSeam::after(SeamTrigger::SEND), nth, away),
         2 => when(Fault::pause(node.into()), write, nth, away),
         _ => when(Fault::pause(Target::All), write, nth, away),
     };

@@ -5,11 +5,14 @@
 //! away until its successor is deposed, too. Two successive majorities then share only one server.
 
 use super::elections::holder_of;
-use super::script::{Script, one_way, only, when};
+use super::script::{
+    reached_by, {Script, one_way, only, when},
+};
 use crate::cluster::rng::SeededRng;
 use crate::plan::FaultList;
 use crate::plan::cluster_info::ClusterInfo;
-use crate::scenario::{ChaosKind, Fault, SeamSide, SeamTarget, SeamTrigger, Target};
+use crate::plan::episodes::script::AtSeam;
+use crate::scenario::{ChaosKind, Fault, SeamTarget, SeamTrigger, Target};
 use interregnum_core::Span;
 
 /// The ids of faults to which others refer begin here, far above those of other sources.
@@ -218,7 +221,7 @@ impl Succession<'_> {
             away = script.brief();
         }
         let seam = SeamTrigger::fault_ends(id);
-        let at_end = |fault| when(fault, (SeamSide::Before, &seam), 1, within);
+        let at_end = |fault| when(fault, AtSeam::before(&seam), 1, within);
         script.add(at_end(fault), away);
         if fall == Fall::StopOfAll {
             let stop = script.power_loss(servers);
@@ -235,8 +238,8 @@ impl Succession<'_> {
     fn add_at(&mut self, election: Election, mut fault: Fault, length: Span) {
         if election.nth > 0 {
             let seam = SeamTrigger::role_begins(self.role);
-            fault = when(fault, (SeamSide::After, &seam), election.nth, election.within);
-            fault.reached_by = Some(self.script.programs());
+            fault = when(fault, AtSeam::after(&seam), election.nth, election.within);
+            fault = reached_by(fault, self.script.programs());
         }
         self.script.add(fault, length);
     }
@@ -249,7 +252,7 @@ mod tests {
     use crate::plan::episodes::tests::cluster;
     use crate::plan::survey::Survey;
     use crate::plan::survey::usual_moments;
-    use crate::scenario::AnyKind;
+    use crate::scenario::ChaosKind;
     use crate::system::NodeKind;
     use interregnum_core::NodeSet;
 
@@ -271,7 +274,7 @@ mod tests {
     #[test]
     fn each_term_ends_with_a_fault_on_its_leader_even_if_few_kinds_are_allowed() {
         let few = [ChaosKind::Crash, ChaosKind::Partition, ChaosKind::Delay];
-        for kinds in [&few, ChaosKind::ALL] {
+        for kinds in [&few, ChaosKind::GENERAL] {
             for faults in runs(kinds, Span::secs(20)) {
                 let ids = Vec::from_iter(faults.iter().filter_map(|fault| fault.dice));
                 assert!(ids.len() >= 6);
@@ -295,10 +298,10 @@ mod tests {
             survey: &survey,
             servers: db.nodes,
             named_kinds: vec![db.clone()],
-            ..cluster(ChaosKind::ALL, Span::millis(9), Span::secs(20))
+            ..cluster(ChaosKind::GENERAL, Span::millis(9), Span::secs(20))
         };
         assert!(suits(&cluster));
-        db.spared_from = vec![AnyKind::Delay];
+        db.spared_from = vec![ChaosKind::Delay];
         cluster.named_kinds = vec![db];
         assert!(!suits(&cluster));
     }
@@ -306,7 +309,7 @@ mod tests {
     #[test]
     fn faults_stay_few_in_a_run_of_any_length() {
         for length in [Span::nanos(1), Span::millis(3), Span::secs(86_400)] {
-            for faults in runs(ChaosKind::ALL, length) {
+            for faults in runs(ChaosKind::GENERAL, length) {
                 assert!(faults.len() < 500);
                 assert!(
                     faults.iter().all(|it| it.at.0 < length && it.lasts.unwrap().0 > Span::ZERO)

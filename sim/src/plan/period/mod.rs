@@ -219,8 +219,8 @@ fn share_of_runs(odds: PeriodOdds, usual: Span, added: Span) -> Ratio {
 /// Returns true if a fault may last through the period, because its effect is constant. All other faults end when the
 /// period begins. A fault that begins in the middle of some later step may not have begun yet, so it ends too.
 fn can_last_through(fault: &Fault) -> bool {
-    let Some(kind) = fault.fault_kind() else { return false };
-    kind.kind().disconnects_nodes() && kind.after_effects().is_none()
+    fault.chaos_kind().is_some_and(ChaosKind::disconnects_nodes)
+        && fault.kind.after_effects().is_none()
 }
 
 #[cfg(test)]

@@ -16,7 +16,7 @@ const MAX_DRAWS: u32 = 20;
 
 /// Returns a period with one or two faults that outlast the limit of service.
 pub(super) fn lasting(periods: &Periods<'_>) -> Option<Period> {
-    let mut script = new_script(periods, RandomSource::SICKNESS);
+    let mut script = new_script(periods, RandomSource::Sickness);
     let mut period = new_period("lasting sickness", periods, &mut script);
     let bound = periods.system.calm_bound();
     period.length = bound.times(2).max(periods.cluster.chaos_length - period.begins_at);
@@ -33,7 +33,7 @@ pub(super) fn lasting(periods: &Periods<'_>) -> Option<Period> {
 
 /// Returns a period in which one outage comes several times with healthy times between, or in which a majority is away for long.
 pub(super) fn outages(periods: &Periods<'_>) -> Option<Period> {
-    let mut script = new_script(periods, RandomSource::OUTAGES);
+    let mut script = new_script(periods, RandomSource::Outages);
     let bound = periods.system.calm_bound();
     if script.percent(30) {
         let mut period = new_period("long outage", periods, &mut script);

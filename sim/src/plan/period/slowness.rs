@@ -9,7 +9,7 @@ use crate::plan::cluster_info::ClusterInfo;
 use crate::plan::kind_options::rounded_to_millis;
 use crate::plan::{FaultList, random_nodes};
 use crate::scenario::{
-    ChaosKind, Delay, Duration, Fault, Ratio, SlowDisk, SlowMessages, SlowNodes, Target,
+    ChaosKind, Delay, Duration, Fault, FaultKind, Ratio, SlowDisk, SlowMessages, SlowNodes, Target,
 };
 use crate::system::configured::ConfiguredSystem;
 use crate::system::{FullRecovery, plan_odds};
@@ -35,7 +35,7 @@ pub(super) fn random(
     cluster: &ClusterInfo<'_>,
     seed: u64,
 ) -> Option<Period> {
-    let rng = &mut SeededRng::new(seed, RandomSource::SLOW_PERIOD);
+    let rng = &mut SeededRng::new(seed, RandomSource::SlowPeriod);
     let promise_under =
         |faults: &FaultList| system.service_under(&Vec::from_iter(faults.iter().map(Box::as_ref)));
     let mut strengths = Strengths::random(cluster, rng)?;
@@ -204,17 +204,17 @@ impl Strengths {
         if self.link > Span::ZERO {
             let delay =
                 SlowMessages { extra: extra(self.link), target: Some(target.clone()), only: None };
-            faults.push(Box::new(Fault { delay: Some(delay), ..Fault::default() }));
+            faults.push(Box::new(FaultKind::Delay(delay).into()));
         }
         if self.disk > Span::ZERO {
             let slow_disk =
                 SlowDisk { extra: extra(self.disk), target: target.clone(), from: None };
-            faults.push(Box::new(Fault { slow_disk: Some(slow_disk), ..Fault::default() }));
+            faults.push(Box::new(FaultKind::SlowDisk(slow_disk).into()));
         }
         if let Some(times) = self.times() {
-            let slow = Some(SlowNodes { target: target.clone(), times });
             let per_message = (self.per_message > Span::ZERO).then_some(Duration(self.per_message));
-            faults.push(Box::new(Fault { slow, per_message, ..Fault::default() }));
+            let slow = SlowNodes { target: target.clone(), times, per_message };
+            faults.push(Box::new(FaultKind::Slow(slow).into()));
         }
         faults
     }

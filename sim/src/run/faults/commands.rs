@@ -8,7 +8,7 @@ use interregnum_core::{NodeSet, ProcessId};
 impl<S: System> Run<'_, S> {
     /// Starts a command on one of the targets that has it and runs.
     pub(super) fn start_command(&mut self, fault_index: u32, name: &str, target: &Target) {
-        let commands = self.system.commands(self.setup);
+        let commands = self.system.programs(self.setup).commands;
         let Some(command) = commands.iter().find(|it| it.name == name) else { return };
         let mut rng = self.fault_rng(fault_index);
         let nodes = self.view().resolve(target, &mut rng).nodes.intersection(command.nodes);
@@ -36,7 +36,7 @@ impl<S: System> Run<'_, S> {
         let now = self.timeline.time();
         self.fault_break_ends_at = self.fault_break_ends_at.max(now.after(length));
         for fault_index in self.view().order_of_faults() {
-            if !self.plan.faults[fault_index as usize].action.is_harmful() {
+            if !self.plan.faults[fault_index as usize].is_harmful() {
                 continue;
             }
             let state = &mut self.fault_states[fault_index as usize];

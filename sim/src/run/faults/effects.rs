@@ -6,51 +6,38 @@ use crate::cluster::clock::TrueTime;
 use crate::cluster::event::CrashCause;
 use crate::cluster::rng::{DelayDistribution, SeededRng};
 use crate::cluster::{
-    ClockFaultEffect, DamageCause, DelaySelector, Interruption, Miss, OldRepliesFault,
-    PlannedInterruption, RecordSelector, SlotDefect, remove_first,
+    ClockFaultEffect, DamageCause, DelaySelector, InputCost, Interruption, LinkLimit, Miss,
+    OldRepliesFault, PlannedInterruption, RecordSelector, SlotDefect, remove_first,
 };
-use crate::plan::FaultAction;
 use crate::run::Run;
 use crate::run::timeline::{DiskEffect, DiskFault, LinkEffect, LinkFault, ResolvedFilter, Rests};
 use crate::run::view::RunView;
-use crate::scenario::{DamagedRecords, FaultKind, FaultyDisks, Ratio, Target};
+use crate::scenario::{
+    Bandwidth, DamagedRecords, FaultKind, FaultyDisks, Ratio, SlowNodes, Target,
+};
 use crate::system::System;
 use crate::system::workload::Readers;
 use interregnum_core::NodeSet;
+use interregnum_core::Span;
 
 /// A fault that has just begun.
 pub(super) struct Onset<'f> {
     pub(super) fault_index: u32,
-    pub(super) kind: FaultKind<'f>,
+    pub(super) kind: &'f FaultKind,
     pub(super) affected: &'f ResolvedTarget,
     pub(super) rng: SeededRng,
 }
 
+/// What a link keeps of a reply.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum KeptReply {
+    Copied,
+    Withheld,
+}
+
 impl<S: System> Run<'_, S> {
     /// Applies the effect of a fault.
-    pub(super) fn apply(&mut self, action: &FaultAction, onset: Onset<'_>) {
-        match *action {
-            FaultAction::Basic => self.apply_basic(onset),
-            FaultAction::Sigterm => self.send_sigterm(&onset),
-            FaultAction::ThreadRests => self.let_threads_rest(onset),
-            // The machine asks its link for a fault of this class.
-            FaultAction::Socket(ratio) | FaultAction::Store(ratio) => {
-                self.add_link_fault(onset, LinkEffect::Loss(ratio))
-            }
-            FaultAction::OldReplies(ratio) => self.keep_replies(onset, ratio, false),
-            // The first request of the same class may come too early.
-            FaultAction::WithheldReplies => self.keep_replies(onset, Ratio::ppm(700_000), true),
-            FaultAction::ReadsOnly => {
-                let clients = onset.affected.clients.clone();
-                self.clients.readers.push(Readers { fault_index: onset.fault_index, clients });
-            }
-            FaultAction::Change(_) | FaultAction::Command(_) => {
-                unreachable!("changes and commands choose their own nodes")
-            }
-        }
-    }
-
-    fn apply_basic(&mut self, onset: Onset<'_>) {
+    pub(super) fn apply(&mut self, onset: Onset<'_>) {
         use FaultKind::*;
         let ends_at = self.end_of(onset.fault_index);
         let delay = DelayDistribution::new;
@@ -70,7 +57,8 @@ impl<S: System> Run<'_, S> {
                 self.add_link_fault(onset, LinkEffect::Hold(held.ratio, delay(&held.extra)))
             }
             Clog(_) => self.add_link_fault(onset, LinkEffect::Clog(ends_at)),
-            Slow(slow) => self.add_link_fault(onset, LinkEffect::Slow(slow.times, ends_at)),
+            Throttle(links) => self.throttle(onset, links.bandwidth),
+            Slow(slow) => self.slow_down(onset, slow),
             ClockRate(rate) => self.change_clocks(onset, ClockFaultEffect::Rate(rate.ppm)),
             ClockStep(step) => self.change_clocks(onset, ClockFaultEffect::Step(step.offset_ns())),
             Rot(records) => self.damage_records(onset, records, SlotDefect::Damaged),
@@ -93,12 +81,31 @@ impl<S: System> Run<'_, S> {
                 }
                 self.add_silent_fault(onset, DiskEffect::Stale, disks);
             }
+            SignalTerm(request) => self.send_sigterm(&onset, request.grace()),
+            ThreadRests(_) => self.let_threads_rest(onset),
+            // The machine asks its link for a fault of this class, and carries it out.
+            TcpReset(_) | NewAddress(_) | NoDescriptors(_) | UnknownName(_) | LostRequest(_)
+            | LostAnswer(_) | LateEffect(_) | HiddenRetry(_) | Conflict(_) | SlowAnswer(_)
+            | LateCopy(_) => {
+                let ratio = onset.kind.ratio().unwrap_or(Ratio::ONE);
+                self.add_link_fault(onset, LinkEffect::Loss(ratio));
+            }
+            OldReplies(links) => self.keep_replies(onset, links.ratio, KeptReply::Copied),
+            // The first request of the same class may come too early.
+            WithheldReplies(_) => {
+                self.keep_replies(onset, Ratio::ppm(700_000), KeptReply::Withheld)
+            }
+            ReadsOnly(_) => {
+                let clients = onset.affected.clients.clone();
+                self.clients.readers.push(Readers { fault_index: onset.fault_index, clients });
+            }
+            Change(_) | Command(_) => unreachable!("changes and commands choose their own nodes"),
         }
     }
 
     /// Returns the time at which a current fault ends, which is the start of the calm phase at the latest.
     fn end_of(&self, fault_index: u32) -> TrueTime {
-        let calm = self.plan.calm_at;
+        let calm = if self.script.is_some() { TrueTime::NEVER } else { self.plan.calm_at };
         self.fault_states[fault_index as usize].ends_at.map_or(calm, |ends| ends.min(calm))
     }
 
@@ -151,15 +158,20 @@ impl<S: System> Run<'_, S> {
         }
     }
 
-    /// Asks the real programs among the targets to stop.
-    fn send_sigterm(&mut self, onset: &Onset<'_>) {
-        let nodes = self.system.program_nodes(self.setup);
+    /// Asks the targets to stop. If there are real programs, only those get the signal.
+    fn send_sigterm(&mut self, onset: &Onset<'_>, grace: Span) {
+        let programs = self.system.programs(self.setup).nodes;
         let fault = onset.fault_index;
         for &index in &onset.affected.process_indices {
             let node = self.cluster.process_at(index).id.node;
-            if nodes.contains(node)
-                && !self.cluster.spares(node, fault, Interruption::Crash, self.timeline.time())
+            if !programs.is_empty() && !programs.contains(node)
+                || self.cluster.spares(node, fault, Interruption::Crash, self.timeline.time())
             {
+                continue;
+            }
+            if programs.is_empty() {
+                self.cluster.ask_machine_to_stop(index, fault, grace, &mut self.timeline);
+            } else {
                 self.cluster.ask_to_stop(index, fault, self.programs.sigterm(), &mut self.timeline);
             }
         }
@@ -202,29 +214,51 @@ impl<S: System> Run<'_, S> {
         }
     }
 
-    /// Adds a fault that changes messages on their way, such as loss or delay. If it has `per_message`, its nodes also
-    /// need that time for each message and call.
+    /// Makes messages and disk operations take longer. With `per_message`, the nodes also need that time for each message and call.
+    fn slow_down(&mut self, onset: Onset<'_>, slow: &SlowNodes) {
+        let ends_at = self.end_of(onset.fault_index);
+        if let Some(per_message) = slow.per_message {
+            let nodes = onset.affected.nodes;
+            let fault = Some(onset.fault_index);
+            self.cluster.add_input_cost(InputCost { nodes, per_message: per_message.0, fault });
+        }
+        self.add_link_fault(onset, LinkEffect::Slow(slow.times, ends_at));
+    }
+
+    fn throttle(&mut self, mut onset: Onset<'_>, bandwidth: Bandwidth) {
+        let filter = self.view().resolve_filter(&mut onset);
+        let nodes = self.cluster.computers();
+        let mut receivers = Vec::new();
+        for from in nodes.iter() {
+            receivers.push(nodes.iter().filter(|to| filter.has_link(from, *to)).collect());
+        }
+        let limit = LinkLimit {
+            bits_per_second: bandwidth.0.max(1),
+            receivers,
+            class: filter.message_class,
+            fault: Some(onset.fault_index),
+        };
+        self.cluster.limit_bandwidth(self.setup.scenario, self.timeline.ordered_links.is_some());
+        self.cluster.throttle(limit, &mut self.timeline);
+        self.watch_queues();
+    }
+
+    /// Adds a fault that changes messages on their way, such as loss or delay.
     fn add_link_fault(&mut self, mut onset: Onset<'_>, effect: LinkEffect) {
         let fault_index = onset.fault_index;
-        if let Some(per_message) = self.plan.faults[fault_index as usize].fault.per_message {
-            let period = (self.timeline.time(), self.end_of(fault_index));
-            for node in onset.affected.nodes.iter() {
-                self.cluster.add_load(node, fault_index, per_message.0, period);
-            }
-        }
         let filter = self.view().resolve_filter(&mut onset);
         let fault = LinkFault { fault_index, filter, effect, rng: onset.rng };
         self.timeline.link_faults.push_back(fault);
     }
 
     /// Lets links keep the replies to the targets for their later requests.
-    fn keep_replies(&mut self, mut onset: Onset<'_>, ratio: Ratio, withholds: bool) {
+    fn keep_replies(&mut self, mut onset: Onset<'_>, ratio: Ratio, kept: KeptReply) {
         let peers = self.view().resolve_filter(&mut onset).peers;
         self.cluster.keep_old_replies(OldRepliesFault {
             fault: onset.fault_index,
             receivers: onset.affected.nodes,
             senders: peers.map_or(self.cluster.computers(), |peers| peers.nodes),
-            withholds,
+            withholds: kept == KeptReply::Withheld,
             ratio,
             silence: self.plan.network.delay.longest().times(4),
             rng: onset.rng,
@@ -313,12 +347,13 @@ impl RunView<'_> {
     /// Returns the links and the messages that a fault hits.
     fn resolve_filter(&self, onset: &mut Onset<'_>) -> ResolvedFilter {
         let only = onset.kind.message_filter().cloned().unwrap_or_default();
+        let special = onset.kind.chaos_kind().filter(|kind| kind.is_special());
         ResolvedFilter {
             ends: onset.affected.ends(),
-            peers: only.peer.map(|target| self.resolve(&target, &mut onset.rng).ends()),
+            peers: onset.kind.peer().map(|target| self.resolve(target, &mut onset.rng).ends()),
             spared: self.plan.spared_nodes(onset.fault_index),
             is_one_way: false,
-            message_class: only.class,
+            message_class: special.map(|kind| kind.class().to_owned()).or(only.class),
             link_kind: only.links,
         }
     }

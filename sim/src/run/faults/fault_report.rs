@@ -6,12 +6,12 @@ use super::ineffective_faults::explain;
 use super::targets::ResolvedTarget;
 use crate::cluster::FaultEffects;
 use crate::cluster::clock::TrueTime;
-use crate::outcome::stored_text::Untested;
+use crate::outcome::Untested;
 use crate::outcome::{Caveat, FaultCount, ListedFault};
 use crate::plan::{CALM_FAULT, Plan};
 use crate::record::traced::TracedFault;
 use crate::run::view::RunView;
-use crate::scenario::{AnyKind, ChaosKind, Scenario};
+use crate::scenario::{ChaosKind, Scenario};
 use interregnum_core::Span;
 use litemap::LiteMap;
 use std::collections::{BTreeMap, BTreeSet};
@@ -126,23 +126,29 @@ impl FaultReport<'_> {
         let idle = idle.filter_map(|((planned, state), effects)| {
             let index = planned.file_index?;
             let at = starts_at.after(planned.fault.at.0);
-            let reason = explain(planned, state, effects.miss, at >= end);
-            Some((
-                index,
-                Caveat { at_ns: at.0, ..Untested::Fault { index, reason: &reason }.caveat() },
-            ))
+            let had_its_turn = state.has_begun()
+                || state.fell_into_break
+                || state.watches_no_process
+                || state.has_no_target;
+            let is_after_end = at >= end && !had_its_turn;
+            let reason = explain(planned, state, effects.miss, is_after_end);
+            let what = format!("fault {index} had no effect: {reason}");
+            let part = Untested::Fault { index, reason, is_after_end };
+            Some((index, Caveat { at_ns: at.0, ..Caveat::untested(part, what) }))
         });
         idle.unzip()
     }
 
     /// Returns true if a random fault had an effect. The cuts of the calm phase do not count.
     pub(in crate::run) fn has_random_effect(&self, scenario: &Scenario) -> bool {
-        let counts_no_commands = scenario.random_kinds() != Some(vec![AnyKind::Command]);
+        let kinds = scenario.chaos.as_ref().and_then(|chaos| chaos.kinds.as_deref());
+        let counts_no_commands = kinds != Some(&[ChaosKind::Command]);
         let mut random = self.plan.faults.iter().zip(self.effects).skip(scenario.faults.len());
         random.any(|(planned, effects)| {
-            let is_listed = planned.change().is_some_and(|change| !change.optional);
+            let is_listed =
+                planned.is_scripted || planned.change().is_some_and(|change| !change.optional);
             // Commands are the load of a test, unless it asks for nothing else.
-            let is_load = counts_no_commands && planned.action.is_command();
+            let is_load = counts_no_commands && planned.fault.is(ChaosKind::Command);
             planned.id != CALM_FAULT && !is_listed && !is_load && effects.count > 0
         })
     }

@@ -4,10 +4,10 @@
 //! sector almost never give that. So the data, the length and the name of each file get a choice of their own.
 
 use crate::cluster::rng::{RandomSource, SeededRng};
+use crate::files::{Record, lose_whole_blocks};
 use crate::record::lost_change::LostChange;
 use crate::scenario::{Fault, LostChanges, PathPattern, Ratio};
 use interregnum_core::NodeId;
-use interregnum_files::{Record, lose_whole_blocks};
 use std::collections::BTreeMap;
 
 /// Returns one entry for each record, which is `None` if the record survives. Erasures always do, since no program sees them.
@@ -32,7 +32,7 @@ pub(super) fn choose_lost_changes(
     for ((path, kind), indices) in &groups {
         let count = indices.len() as u64;
         let numbers = match &listed {
-            Some(listed) => listed_numbers(listed, (node, path, kind), count),
+            Some(listed) => listed_numbers(listed, node, path, kind, count),
             None if treats_all_alike => random_subset(count, keep, &mut rng),
             None => random_numbers(count, &mut rng),
         };
@@ -73,7 +73,9 @@ fn keep_durable_files(
 
 fn listed_numbers(
     listed: &[LostChanges],
-    (node, path, kind): (NodeId, &str, &str),
+    node: NodeId,
+    path: &str,
+    kind: &str,
     count: u64,
 ) -> Vec<u64> {
     let mut numbers = Vec::new();

@@ -13,13 +13,10 @@
 //! | `power_failures`, `lost_changes` | decide which unsynced changes a power failure loses |
 //! | `fault_report`, `ineffective_faults` | describe the faults of a run, and explain why one had no effect |
 
-// A new kind of fault must not compile until each match has decided about it.
-#![deny(clippy::wildcard_enum_match_arm)]
-
 mod commands;
 mod effects;
 pub(super) mod fault_report;
-mod ineffective_faults;
+pub(super) mod ineffective_faults;
 pub(super) mod lost_changes;
 mod partitions;
 mod power_failures;
@@ -35,7 +32,7 @@ use crate::cluster::{
     single_links,
 };
 use crate::liveness::InjectedFault;
-use crate::plan::{FaultAction, PlannedFault};
+use crate::plan::PlannedFault;
 use crate::run::timeline::ScheduledEvent;
 use crate::scenario::{
     ChaosKind, Fault, FaultKind, Members, PathPattern, START_SEAM, SeamSide, SeamTrigger, Target,
@@ -86,24 +83,47 @@ impl<S: System> Run<'_, S> {
         if self.calm_since.is_some() {
             return;
         }
-        let PlannedFault { fault, action, .. } = self.plan.faults[fault_index as usize].clone();
-        if self.timeline.time() < self.fault_break_ends_at && !action.is_command() {
+        let fault = Arc::clone(&self.plan.faults[fault_index as usize].fault);
+        if self.timeline.time() < self.fault_break_ends_at && !fault.is(ChaosKind::Command) {
             self.fault_states[fault_index as usize].fell_into_break = true;
             return;
         }
-        match (action, &fault.when) {
-            (FaultAction::Change(change), _) => self.begin_change(fault_index, &change),
+        match (&fault.kind, &fault.when) {
+            (FaultKind::Change(change), _) => self.begin_change(fault_index, change),
+            (_, None) if self.awaits_holder(fault_index) => {
+                self.fault_states[fault_index as usize].has_no_target = true;
+                self.postpone(ScheduledEvent::FaultBegins(fault_index));
+            }
             (_, None) => self.trigger(fault_index),
             (_, Some(when)) => self.await_seam(fault_index, &fault, when),
         }
     }
 
+    /// Returns true if a listed fault names a role that nobody holds, or a fault that waits for one. It waits for as long as a
+    /// recovery may take.
+    fn awaits_holder(&self, fault_index: u32) -> bool {
+        let planned = &self.plan.faults[fault_index as usize];
+        let Some(target) = planned.fault.kind.target() else { return false };
+        let names_role = |target: &Target| matches!(target, Target::Named(_) | Target::Asked(..));
+        let follows_role = |other: &PlannedFault| {
+            *target == Target::Fault(other.id) && other.fault.kind.target().is_some_and(names_role)
+        };
+        let longest = planned.fault.at.0 + self.timeline.observers.liveness.guarantee.bound;
+        planned.is_listed
+            && !planned.is_scripted
+            && (names_role(target)
+                || matches!(target, Target::Fault(_)) && self.plan.faults.iter().any(follows_role))
+            && self.plan.starts_at.is_some_and(|start| self.timeline.time() < start.after(longest))
+            && self.view().resolve(target, &mut self.fault_rng(fault_index)).is_empty()
+    }
+
     /// Resolves the target of a fault and begins it. If no node or process matches, nothing happens.
     pub(super) fn trigger(&mut self, fault_index: u32) {
-        let PlannedFault { fault, action, .. } = self.plan.faults[fault_index as usize].clone();
-        let Some(kind) = fault.fault_kind() else { return };
-        if let FaultAction::Command(name) = &action {
-            return self.start_command(fault_index, name, kind.target().unwrap_or(&Target::All));
+        let fault = Arc::clone(&self.plan.faults[fault_index as usize].fault);
+        let kind = &fault.kind;
+        if let FaultKind::Command(start) = kind {
+            let target = start.target.as_ref().unwrap_or(&Target::All);
+            return self.start_command(fault_index, &start.name, target);
         }
         let mut rng = self.fault_rng(fault_index);
         let spared = self.plan.spared_nodes(fault_index);
@@ -113,8 +133,9 @@ impl<S: System> Run<'_, S> {
             if let Some(miss) = self.view().find_obstacle(kind, &affected) {
                 self.cluster.record_miss(fault_index, miss);
             }
+            self.note_onset(fault_index);
             self.record_start(fault_index, &affected);
-            self.apply(&action, Onset { fault_index, kind, affected: &affected, rng });
+            self.apply(Onset { fault_index, kind, affected: &affected, rng });
             self.show_links();
         }
     }
@@ -143,9 +164,9 @@ impl<S: System> Run<'_, S> {
             id: planned.id,
             name: kind,
             fault: &planned.fault,
-            is_listed: planned.is_listed,
             nodes: affected.nodes,
             cut_links: &affected.cut_links,
+            hits_all_nodes: computers.is_subset(affected.nodes),
             hits_clients: !affected.clients.is_empty(),
             // Any node may use a shared disk.
             users_of_disks: if affected.nodes.is_subset(computers) {
@@ -194,25 +215,22 @@ impl<S: System> Run<'_, S> {
             self.fault_states[fault_index as usize].awaited_fault = Some(id);
             return;
         }
-        let kind = fault.fault_kind();
-        let interruption =
-            if fault.reached_by.is_none() { kind.and_then(interruption_by) } else { None };
+        let kind = &fault.kind;
+        let interruption = if when.reached_by.is_none() { interruption_by(kind) } else { None };
         let mut rng = self.fault_rng(fault_index);
-        let watched = match kind {
-            Some(kind) if interruption.is_some() => {
-                self.view().resolve_targets_of(kind, self.plan.spared_nodes(fault_index), &mut rng)
-            }
-            _ => self.view().resolve(fault.reached_by.as_ref().unwrap_or(&Target::All), &mut rng),
+        let watched = if interruption.is_some() {
+            self.view().resolve_targets_of(kind, self.plan.spared_nodes(fault_index), &mut rng)
+        } else {
+            self.view().resolve(when.reached_by.as_ref().unwrap_or(&Target::All), &mut rng)
         };
         let receivers = self.view().receivers_awaited_by(when, &mut rng);
         let state = &mut self.fault_states[fault_index as usize];
         state.rng = Some(rng);
         state.has_no_target = watched.is_empty();
         state.watches_no_process = watched.process_indices.is_empty();
-        let after_effects =
-            if interruption.is_some() { kind.and_then(FaultKind::after_effects) } else { None };
+        let after_effects = if interruption.is_some() { kind.after_effects() } else { None };
         let seam = if let Some(common) = common_seam(&when.seam)
-            && !S::SEAMS.contains(&when.seam.as_str())
+            && !self.system.description().seams.contains(&when.seam.as_str())
         {
             common
         } else if self.view().awaits_first_start(fault) {
@@ -243,7 +261,7 @@ impl<S: System> Run<'_, S> {
         if is_interrupted {
             let process =
                 self.view().single_processes(vec![self.cluster.process_at(process_index).id]);
-            if fault.fault_kind().is_some_and(stops_clocks) {
+            if stops_clocks(&fault.kind) {
                 let whole_node = self.view().whole_nodes(process.nodes);
                 self.record_start(fault_index, &whole_node);
                 return self.suspend(fault_index, &whole_node);
@@ -279,7 +297,8 @@ impl<S: System> Run<'_, S> {
         self.record_end(fault_index);
         self.cluster.network.remove_cut(fault_index);
         self.show_links();
-        self.cluster.end_load(Some(fault_index));
+        self.note_backlog();
+        self.cluster.end_capacity_fault(fault_index, &mut self.timeline);
         self.cluster.end_old_replies(Some(fault_index), &mut self.timeline);
         self.timeline.link_faults.retain(|fault| fault.fault_index != fault_index);
         self.timeline.rests.retain(|rests| rests.fault_index != fault_index);
@@ -288,9 +307,9 @@ impl<S: System> Run<'_, S> {
             self.cluster.release_disk(node, fault_index);
             self.cluster.restore_clock(node, fault_index, &mut self.timeline);
         }
-        let kind = self.plan.faults[fault_index as usize].fault.fault_kind();
+        let kind = &self.plan.faults[fault_index as usize].fault.kind;
         // A power failure stops all processes of a node, even if the target was only one of them.
-        let cuts_power = matches!(kind.and_then(interruption_by), Some(Interruption::Power));
+        let cuts_power = matches!(interruption_by(kind), Some(Interruption::Power));
         let without_power = if cuts_power { affected.nodes } else { NodeSet::EMPTY };
         let siblings = self.view().whole_nodes(without_power).process_indices;
         for process_index in affected.process_indices.into_iter().chain(siblings) {
@@ -324,8 +343,9 @@ impl RunView<'_> {
     pub(super) fn awaits_first_start(&self, fault: &Fault) -> bool {
         fault.at.0 == Span::ZERO
             && fault.when.as_ref().is_some_and(|when| when.seam == SeamTrigger::FIRST_START)
-            && !self.system.seams().contains(&SeamTrigger::FIRST_START)
+            && !self.system.description().seams.contains(&SeamTrigger::FIRST_START)
             && !self.system.profile().waits_until_ready
+            && self.scenario.script.is_none()
     }
 
     fn receivers_awaited_by(&self, when: &SeamTrigger, rng: &mut SeededRng) -> Option<NodeSet> {
@@ -340,7 +360,7 @@ impl RunView<'_> {
     }
 
     /// Returns the reason if the targets of a fault that begins are already stopped, paused or cut off.
-    fn find_obstacle(&self, kind: FaultKind<'_>, affected: &ResolvedTarget) -> Option<Miss> {
+    fn find_obstacle(&self, kind: &FaultKind, affected: &ResolvedTarget) -> Option<Miss> {
         if !affected.clients.is_empty() {
             return None;
         }
@@ -364,7 +384,7 @@ impl RunView<'_> {
     /// Returns the targets of a fault. For a fault of links, these are the nodes at their ends.
     pub(super) fn resolve_targets_of(
         &self,
-        kind: FaultKind<'_>,
+        kind: &FaultKind,
         mut spared: NodeSet,
         rng: &mut SeededRng,
     ) -> ResolvedTarget {
@@ -372,8 +392,8 @@ impl RunView<'_> {
             return self.resolve_partition(partition, rng).without_links_of(spared);
         }
         let mut resolved = self.resolve(kind.target().unwrap_or(&Target::All), rng);
-        use ChaosKind::{Clog, Delay, Duplication, Hold, Loss};
-        if ![Loss, Duplication, Delay, Hold, Clog].contains(&kind.kind()) {
+        // Only faults of links, and the special ones, reach a service.
+        if kind.chaos_kind().is_some_and(|kind| !kind.hits_messages() && !kind.is_special()) {
             spared = spared.union(self.plan.services);
         }
         resolved.nodes = resolved.nodes.difference(spared);
@@ -392,33 +412,27 @@ impl RunView<'_> {
 }
 
 /// Returns the kind of a fault for checks. They may assume that calls and replies pass a `partition`, so one that cuts links of
-/// clients is a `loss` to them. So is a fault that keeps clients from calling.
+/// clients is a `loss` to them.
 fn kind_in_events(planned: &PlannedFault, affected: &ResolvedTarget) -> &'static str {
-    use FaultAction::*;
-    match planned.action {
-        Change(_) => Members::CHANGE,
-        ReadsOnly => ChaosKind::Loss.field(),
-        Basic if !affected.cut_client_links.is_empty() => ChaosKind::Loss.field(),
-        Basic | Command(_) | Sigterm | ThreadRests | Socket(_) | Store(_) | OldReplies(_)
-        | WithheldReplies => planned.fault.label(),
+    if !affected.cut_client_links.is_empty() {
+        return ChaosKind::Loss.label();
     }
+    planned.fault.label()
 }
 
 /// Returns the way in which a fault stops processes, if it does.
-const fn interruption_by(kind: FaultKind<'_>) -> Option<Interruption> {
-    use ChaosKind::*;
-    match kind.kind() {
-        Crash => Some(Interruption::Crash),
-        Pause => Some(Interruption::Pause),
-        PowerLoss | TornWrite | BlankDisk => Some(Interruption::Power),
-        Partition | Loss | Duplication | Delay | Hold | Clog | Slow | ClockRate | ClockStep
-        | Rot | BadSector | DiskError | FullDisk | SlowDisk | HungDisk | DeadDisk | LostWrite
-        | MisdirectedWrite | StaleRead => None,
+const fn interruption_by(kind: &FaultKind) -> Option<Interruption> {
+    use FaultKind::*;
+    match kind {
+        Crash(_) => Some(Interruption::Crash),
+        Pause(_) => Some(Interruption::Pause),
+        PowerLoss(_) | TornWrite(_) | BlankDisk(_) => Some(Interruption::Power),
+        _ => None,
     }
 }
 
 /// Returns true if a fault suspends whole nodes, including their clocks.
-const fn stops_clocks(kind: FaultKind<'_>) -> bool {
+const fn stops_clocks(kind: &FaultKind) -> bool {
     matches!(kind, FaultKind::Pause(pause) if pause.clock_stops)
 }
 

@@ -4,14 +4,14 @@ use super::lost_changes::choose_lost_changes;
 use crate::cluster::event::CrashCause;
 use crate::cluster::rng::SeededRng;
 use crate::cluster::{PowerLossOdds, PowerLossOutcome, Scheduler as _};
+use crate::files::Record;
 use crate::plan::random_clock_reading;
 use crate::record::lost_change::LostChange;
 use crate::record::traced::PowerFailure;
 use crate::run::Run;
-use crate::scenario::{Fault, Ratio};
+use crate::scenario::{ChaosKind, Fault, FaultKind, Ratio};
 use crate::system::System;
 use interregnum_core::{DiskImage, Machine, NodeId, Span};
-use interregnum_files::Record;
 
 impl<S: System> Run<'_, S> {
     /// Cuts the power of a node. Its processes stop, and unsynced writes may be lost or torn. The fault may also
@@ -32,7 +32,7 @@ impl<S: System> Run<'_, S> {
             self.lose_changes(fault_index, node, keep, None, &mut rng)
         };
         self.fault_states[fault_index as usize].rng = Some(rng);
-        if self.plan.faults[fault_index as usize].fault.blank_disk.is_some() {
+        if self.plan.faults[fault_index as usize].fault.is(ChaosKind::BlankDisk) {
             had_effect |= self.cluster.replace_disk(node, &mut self.timeline);
         }
         if had_effect {
@@ -51,7 +51,10 @@ impl<S: System> Run<'_, S> {
         rng: &mut SeededRng,
     ) -> bool {
         let Self { plan, system, setup, cluster, timeline, .. } = self;
-        let torn = plan.faults[fault_index as usize].fault.torn_write.as_ref();
+        let torn = match &plan.faults[fault_index as usize].fault.kind {
+            FaultKind::TornWrite(torn) => Some(torn),
+            _ => None,
+        };
         let odds = PowerLossOdds { keep, torn: torn.map_or(Ratio::default(), |torn| torn.ratio) };
         let torn_kind = torn.and_then(|torn| torn.records.as_deref());
         let may_tear = |node, at, record_kind: &str| {

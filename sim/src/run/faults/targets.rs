@@ -118,7 +118,8 @@ impl RunView<'_> {
                 return self.process_of_part(NodeId(*node), part);
             }
             Target::Named(name)
-                if let Some(node) = NodeKind::node_named(&self.system.node_kinds(), name) =>
+                if let Some(node) =
+                    NodeKind::node_named(self.system.description().node_kinds, name) =>
             {
                 [node].into_iter().collect()
             }
@@ -182,7 +183,7 @@ impl RunView<'_> {
     /// Returns the nodes of these processes, or only the processes themselves if the role belongs to single processes.
     fn expand_to_nodes(&self, role: &str, processes: Vec<ProcessId>) -> ResolvedTarget {
         let (role, part) = split_role_and_part(role, self.system.target_words());
-        if part.is_some() || self.system.means_processes(role) {
+        if part.is_some() || self.system.description().means_processes(role) {
             self.single_processes(processes)
         } else {
             self.whole_nodes(processes.iter().map(|id| id.node).collect())
@@ -211,7 +212,7 @@ impl RunView<'_> {
                 names.push(node.to_string());
             }
             for process in hit {
-                let part = self.system.parts().get(usize::from(process.part.0));
+                let part = self.system.description().parts.get(usize::from(process.part.0));
                 names.push(format!("{node}/{}", part.copied().unwrap_or_default()));
             }
         }
@@ -242,7 +243,7 @@ impl RunView<'_> {
 
     /// Returns the process of a node that has this name.
     fn process_of_part(&self, node: NodeId, part_name: &str) -> ResolvedTarget {
-        let part = self.system.parts().iter().position(|name| *name == part_name);
+        let part = self.system.description().parts.iter().position(|name| *name == part_name);
         let index = part.and_then(|part| self.cluster.processes_of(node).nth(part));
         self.single_processes(Vec::from_iter(index.map(|index| self.cluster.process_id(index))))
     }

@@ -6,18 +6,18 @@ use crate::check::Failure;
 use crate::check::common::REPEATABLE;
 use crate::cluster::clock::{Clock, ClockChange, TrueTime};
 use crate::cluster::event::{Client, CrashCause, Event};
-use crate::cluster::{RecordedAction, Scheduler as _, client_of};
+use crate::cluster::{RecordedAction, Scheduler as _};
 use crate::measure::Answer;
 use crate::run::monitor::Cancelled;
 use crate::run::timeline::ScheduledEvent;
 use crate::run::{CANCEL_CHECK_INTERVAL, Run};
-use crate::scenario::Fault;
+use crate::scenario::{ChaosKind, Fault};
 use crate::system::System;
-use interregnum_core::encoded::{EncodableMachine, checksum, decode, encode};
+use crate::system::encoding::{Bytes, Encoding, Encodings, encoding_of};
+use interregnum_core::encoded::checksum;
 use interregnum_core::recorded::{RecordedInput, Recording};
-use interregnum_core::{CallId, Life, LocalTime, Machine, NodeId, NodePart, ProcessId};
+use interregnum_core::{CallId, Life, LocalTime, NodeId, NodePart, ProcessId};
 use litemap::LiteMap;
-use serde::Serialize;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
@@ -57,6 +57,7 @@ impl Default for Arrivals {
 /// An execution that follows recordings.
 pub(super) struct Rerun<'a, 'r, S: System> {
     pub(super) run: &'a mut Run<'r, S>,
+    pub(super) encodings: &'a Encodings<S::Process>,
     pub(super) state: RerunState,
 }
 
@@ -71,6 +72,8 @@ pub(super) struct RerunState {
     /// The keys of the messages that were sent and have not arrived.
     sent_messages: BTreeMap<MessageOrigin, u32>,
     arrivals: Arrivals,
+    /// The latest of the messages that have arrived, for each sender and index of a receiver.
+    latest_arrivals: BTreeMap<(ProcessId, u32), MessageOrigin>,
     /// True if the execution goes on after a failure.
     pub(super) goes_on: bool,
     /// The keys of the notices that were sent and have not arrived.
@@ -96,9 +99,14 @@ struct RecordedProcess {
     lost_changes: Vec<u64>,
 }
 
-impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
+impl<'a, 'r, S: System> Rerun<'a, 'r, S> {
     /// Prepares the execution of recordings that begin at `start`. `arrivals` says how many times each message arrives.
-    pub(super) fn new(run: &'a mut Run<'r, S>, start: LocalTime, arrivals: Arrivals) -> Self {
+    pub(super) fn new(
+        run: &'a mut Run<'r, S>,
+        encodings: &'a Encodings<S::Process>,
+        start: LocalTime,
+        arrivals: Arrivals,
+    ) -> Self {
         let process_count = run.cluster.processes().count();
         run.timeline.follow_recording(process_count);
         run.cluster.admit_all_clients();
@@ -111,7 +119,7 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
         };
         let processes = (0..process_count).map(|_| new_process()).collect();
         let state = RerunState { start, arrivals, processes, ..RerunState::default() };
-        let mut rerun = Self { run, state };
+        let mut rerun = Self { run, encodings, state };
         for node in rerun.run.cluster.all_nodes().iter() {
             // This cannot fail, because each volume is listed once.
             let _ = rerun.note_writers(node);
@@ -147,6 +155,20 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
         Ok(())
     }
 
+    /// Returns the number of messages that have never arrived, although a later one on the same link has. The last messages of
+    /// a link do not count, because they may have been on their way when the run ended.
+    pub(super) fn lost_message_count(&self) -> u64 {
+        let mut count = 0;
+        for (origin, key) in &self.state.sent_messages {
+            if let Some(receiver) = self.run.cluster.receiver_of(*key)
+                && let Some(latest) = self.state.latest_arrivals.get(&(origin.0, receiver))
+            {
+                count += u64::from(origin < latest);
+            }
+        }
+        count
+    }
+
     /// Executes one step of a process.
     ///
     /// # Errors
@@ -161,10 +183,7 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
                 self.record_fault(injected, *begins);
                 return Ok(());
             }
-            RecordedStep::Call(id, call) => {
-                self.send_call(process_index, *id, call);
-                return Ok(());
-            }
+            RecordedStep::Call(id, call) => return self.send_call(process_index, *id, call),
             RecordedStep::End => self.end_process(process_index),
             RecordedStep::Input(input) => {
                 let clock = &self.state.processes[process_index].clock;
@@ -175,7 +194,13 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
         self.collect_outputs(process_index)
     }
 
+    fn encoding(&self, process_index: usize) -> Result<&'a dyn Encoding<S::Process>, String> {
+        let process = self.run.cluster.process_at(process_index);
+        encoding_of(self.encodings, process.id, process.config())
+    }
+
     fn execute_input(&mut self, process_index: usize, input: &RecordedInput) -> Result<(), String> {
+        let encoding = self.encoding(process_index)?;
         let cluster = &mut self.run.cluster;
         let timeline = &mut self.run.timeline;
         let process = &mut self.state.processes[process_index];
@@ -198,13 +223,13 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
                 self.start_process(process_index, *life, *picks, *wall);
             }
             RecordedInput::Message { from, life, number, check } => {
-                let key = self.take_received_message((*from, *life, *number), *check)?;
+                let key = self.take_received_message(encoding, (*from, *life, *number), *check)?;
                 self.run.cluster.receive(key, &mut self.run.timeline);
             }
             RecordedInput::Notice { from, life, number, check } => {
                 let node = cluster.process_at(process_index).id.node;
                 let from = ProcessId { node, part: *from };
-                let key = self.take_received_notice((from, *life, *number), *check)?;
+                let key = self.take_received_notice(encoding, (from, *life, *number), *check)?;
                 self.run.cluster.carry_out(key, &mut self.run.timeline);
             }
             RecordedInput::Exited { part, life } => {
@@ -216,7 +241,7 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
                 }
             }
             RecordedInput::Timer(timer) => {
-                let timer = decode::<<S::Process as Machine>::Timer>(timer);
+                let timer = encoding.decode_timer(timer);
                 let Some(timer) =
                     timer.and_then(|timer| cluster.armed_timer(process_index, &timer))
                 else {
@@ -295,7 +320,7 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
         planned.file_index = Some(injected.fault as usize);
         // The recording says when the fault ends.
         planned.fault = Fault { lasts: None, ..Fault::clone(&planned.fault) }.into();
-        let is_pause = planned.fault.pause.is_some();
+        let is_pause = planned.fault.is(ChaosKind::Pause);
         let affected = injected.targets.resolved(&self.run.cluster);
         if begins {
             self.run.record_start(injected.fault, &affected);
@@ -326,17 +351,18 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
     }
 
     /// Makes a client's call. It stays on its way until the recording says that it arrived.
-    fn send_call(&mut self, process_index: usize, id: CallId, call: &[u8]) {
+    fn send_call(&mut self, process_index: usize, id: CallId, call: &[u8]) -> Result<(), String> {
         // A process ignores a call that it cannot decode.
-        let Some(call) = decode::<<S::Process as Machine>::Call>(call) else { return };
+        let Some(call) = self.encoding(process_index)?.decode_call(call) else { return Ok(()) };
         let cluster = &mut self.run.cluster;
         let timeline = &mut self.run.timeline;
-        let client = client_of(id).unwrap_or(Client(0));
+        let client = Client::of(id);
         let to = cluster.process_at(process_index).id;
         cluster.send_call(client, id, to, call, timeline);
         if let Some(ScheduledEvent::Action(key)) = timeline.scheduled().pop() {
             self.state.sent_calls.insert((process_index, id), key);
         }
+        Ok(())
     }
 
     /// Removes a message that a process received from `sent_messages`, and returns its key. If it arrives once more
@@ -346,12 +372,23 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
     /// Returns an error if the sender did not send this message in this execution, or sent another one.
     fn take_received_message(
         &mut self,
+        encoding: &dyn Encoding<S::Process>,
         origin: MessageOrigin,
         expected_checksum: u32,
     ) -> Result<u32, String> {
         let key = self.state.sent_messages.remove(&origin);
         let sent = key.and_then(|key| Some((key, self.run.cluster.message(key)?)));
-        let key = compare_received("message", origin, sent, expected_checksum)?;
+        let key = compare_received(
+            "message",
+            origin,
+            sent,
+            |it| encoding.encode_message(it),
+            expected_checksum,
+        )?;
+        if let Some(receiver) = self.run.cluster.receiver_of(key) {
+            let latest = self.state.latest_arrivals.entry((origin.0, receiver)).or_insert(origin);
+            *latest = origin.max(*latest);
+        }
         let arrives_again = match &mut self.state.arrivals {
             Arrivals::Repeated => true,
             Arrivals::Known(further) => {
@@ -373,6 +410,7 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
     /// Returns an error if the sender did not send this notice in this execution, or sent another one.
     fn take_received_notice(
         &mut self,
+        encoding: &dyn Encoding<S::Process>,
         origin: MessageOrigin,
         expected_checksum: u32,
     ) -> Result<u32, String> {
@@ -381,7 +419,7 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
             RecordedAction::Notice(notice) => Some((key, notice)),
             _ => None,
         });
-        compare_received("notice", origin, sent, expected_checksum)
+        compare_received("notice", origin, sent, |it| encoding.encode_notice(it), expected_checksum)
     }
 
     /// Numbers the messages, notices and disk operations of the last step as the host does, and delivers the answers to
@@ -401,11 +439,12 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
                 }
                 ScheduledEvent::Action(key) if self.run.cluster.is_answer(key) => {
                     if let Some(answer) = self.run.cluster.carry_out(key, &mut self.run.timeline) {
-                        self.run.timeline.observers.answer = if S::is_answer(&answer.reply) {
-                            Answer::Serves
-                        } else {
-                            Answer::Refuses
-                        };
+                        self.run.timeline.observers.answer =
+                            if (S::CLASSIFIER.is_answer)(&answer.reply) {
+                                Answer::Serves
+                            } else {
+                                Answer::Refuses
+                            };
                         self.run.timeline.see(&self.run.cluster, &answer.to_event());
                     }
                 }
@@ -446,18 +485,18 @@ impl<'a, 'r, S: System<Process: EncodableMachine>> Rerun<'a, 'r, S> {
 ///
 /// # Errors
 /// Returns the difference.
-fn compare_received<T: Serialize + Debug>(
+fn compare_received<T: Debug>(
     kind: &str,
     (from, life, number): MessageOrigin,
     sent: Option<(u32, &T)>,
+    encode: impl FnOnce(&T) -> Bytes,
     expected_checksum: u32,
 ) -> Result<u32, String> {
     let name = format_args!("{kind} {number} from life {} of {from}", life.0);
     let Some((key, content)) = sent else {
         return Err(format!("received {name}, which was never sent"));
     };
-    let encoded = encode(content).map_err(|error| error.to_string())?;
-    if checksum(&encoded) != expected_checksum {
+    if checksum(&encode(content)?) != expected_checksum {
         return Err(format!("received {name} with other content than was sent: {content:?}"));
     }
     Ok(key)

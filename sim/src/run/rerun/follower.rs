@@ -10,9 +10,9 @@ use crate::plan::survey::Survey;
 use crate::run::Run;
 use crate::run::monitor::NoMonitor;
 use crate::run::observers::Observers;
-use crate::scenario::join_mistakes;
+use crate::scenario::{ChaosKind, Fault, join_mistakes};
+use crate::system::encoding::Encodings;
 use crate::system::{Setup, System};
-use interregnum_core::encoded::EncodableMachine;
 use interregnum_core::recorded::Recording;
 use interregnum_core::{LocalTime, ProcessId};
 use std::mem;
@@ -35,6 +35,7 @@ pub trait FollowedCluster {
 
 struct Follower<'r, S: System> {
     run: Run<'r, S>,
+    encodings: &'r Encodings<S::Process>,
     state: RerunState,
 }
 
@@ -43,9 +44,10 @@ struct Follower<'r, S: System> {
 ///
 /// # Errors
 /// Returns the mistakes in the scenario.
-pub(crate) fn follow<S: System<Process: EncodableMachine>>(
+pub(crate) fn follow<S: System>(
     system: &S,
     setup: &Setup<'_, S>,
+    encodings: &Encodings<S::Process>,
     start: LocalTime,
     seed: u64,
     act: &mut dyn FnMut(&mut dyn FollowedCluster),
@@ -54,26 +56,31 @@ pub(crate) fn follow<S: System<Process: EncodableMachine>>(
     let mut run = run.map_err(|mistakes| join_mistakes(&mistakes))?;
     // Nothing is judged here.
     run.timeline.observers = Observers::new(Vec::new(), None);
-    let has_duplicates = setup.scenario.faults.iter().any(|fault| fault.duplication.is_some());
+    let has_duplicates = setup.scenario.faults.iter().any(|fault| fault.is(ChaosKind::Duplication));
     let arrivals = if has_duplicates { Arrivals::Repeated } else { Arrivals::default() };
-    let mut state = Rerun::new(&mut run, start, arrivals).state;
+    let mut state = Rerun::new(&mut run, encodings, start, arrivals).state;
     state.goes_on = true;
-    act(&mut Follower { run, state });
+    act(&mut Follower { run, encodings, state });
     Ok(())
 }
 
-impl<'r, S: System<Process: EncodableMachine>> Follower<'r, S> {
+impl<'r, S: System> Follower<'r, S> {
     /// Calls `act` with the execution. A process that panics has also ended in reality; the others keep their roles.
     fn with_rerun(&mut self, act: impl FnOnce(&mut Rerun<'_, 'r, S>)) {
-        let mut rerun = Rerun { run: &mut self.run, state: mem::take(&mut self.state) };
+        let mut rerun = Rerun {
+            run: &mut self.run,
+            encodings: self.encodings,
+            state: mem::take(&mut self.state),
+        };
         let _ = catch_unwind(AssertUnwindSafe(|| act(&mut rerun)));
         self.state = rerun.state;
     }
 }
 
-impl<S: System<Process: EncodableMachine>> FollowedCluster for Follower<'_, S> {
+impl<S: System> FollowedCluster for Follower<'_, S> {
     fn advance(&mut self, recordings: &[Recording]) {
-        let recorded = RecordedCluster { processes: recordings, faults: &[], calls: &[], seed: 0 };
+        let recorded =
+            RecordedCluster { processes: recordings, faults: &[], calls: &[], seed: 0, bugs: &[] };
         let (steps, _) = recorded_steps(&self.run.view(), recorded);
         self.with_rerun(|rerun| {
             // No monitor can cancel this execution.
@@ -100,15 +107,13 @@ impl<S: System<Process: EncodableMachine>> FollowedCluster for Follower<'_, S> {
                 state.affected = injected.targets.resolved(&self.run.cluster);
             }
         }
-        let fault_kind = self.run.setup.scenario.faults.get(fault as usize);
-        let Some(kind) = fault_kind.and_then(|fault| fault.fault_kind()) else {
+        let Some(Fault { kind, .. }) = self.run.setup.scenario.faults.get(fault as usize) else {
             return FaultTargets::default();
         };
         let mut rng = self.run.fault_rng(fault);
         let resolved =
             self.run.view().resolve_targets_of(kind, interregnum_core::NodeSet::EMPTY, &mut rng);
-        let peers = kind.message_filter().and_then(|only| only.peer.as_ref());
-        let peers = peers.map(|peers| self.run.view().resolve(peers, &mut rng).nodes);
+        let peers = kind.peer().map(|peers| self.run.view().resolve(peers, &mut rng).nodes);
         FaultTargets::new(&resolved, peers, &self.run.cluster)
     }
 }

@@ -21,13 +21,14 @@ pub(crate) use follower::follow;
 
 use super::Run;
 use crate::check::PropertyKind;
+use crate::cluster::event::EventKind;
 use crate::outcome::{Observed, Outcome};
 use crate::plan::survey::Survey;
 use crate::record::trace::Recorder;
 use crate::run::monitor::{Cancelled, Monitor};
+use crate::system::encoding::Encodings;
 use crate::system::{Setup, System};
 use execution::{Arrivals, Rerun, further_arrivals};
-use interregnum_core::encoded::EncodableMachine;
 use interregnum_core::recorded::Recording;
 use interregnum_core::{CallId, LocalTime, ProcessId};
 use serde::{Deserialize, Serialize};
@@ -44,6 +45,8 @@ pub struct RecordedCluster<'r> {
     pub calls: &'r [ClientCall],
     /// The seed that chose the clients' requests and the targets of faults.
     pub seed: u64,
+    /// The planted bugs with which the protocols behave like the recorded ones.
+    pub bugs: &'static [&'static str],
 }
 
 /// A call, as its client made it. It may never have arrived.
@@ -77,21 +80,29 @@ pub struct InjectedFault {
 ///
 /// # Errors
 /// Returns an error if the monitor cancelled it.
-pub(crate) fn rerun<'r, S: System<Process: EncodableMachine>>(
+pub(crate) fn rerun<'r, S: System>(
     system: &'r S,
     setup: &'r Setup<'r, S>,
+    encodings: &Encodings<S::Process>,
     recorded: RecordedCluster<'_>,
     recorder: Option<&'r mut dyn Recorder>,
     monitor: &'r dyn Monitor,
 ) -> Result<Outcome, Cancelled> {
-    match Run::new(system, setup, Survey::EMPTY, recorded.seed, recorder, monitor) {
-        Ok(run) => run.run_with(|run| {
-            let observed = execute(run, recorded);
-            forget_missed_liveness(run);
-            observed
-        }),
-        Err(mistakes) => Ok(super::conclude::undeployable_outcome(recorded.seed, &mistakes)),
-    }
+    let run = match Run::new(system, setup, Survey::EMPTY, recorded.seed, recorder, monitor) {
+        Ok(run) => run,
+        Err(mistakes) => {
+            return Ok(crate::outcome::undeployable_outcome(recorded.seed, &mistakes));
+        }
+    };
+    let mut lost_message_count = 0;
+    let mut outcome = run.run_with(|run| {
+        run.cluster.recorded_bugs = recorded.bugs;
+        let observed = execute(run, encodings, recorded, &mut lost_message_count);
+        forget_missed_liveness(run);
+        observed
+    })?;
+    *outcome.counts.entry(EventKind::Dropped.name().to_owned()).or_default() += lost_message_count;
+    Ok(outcome)
 }
 
 /// Removes missed times of liveness from the results, because the computer may have been busy.
@@ -106,9 +117,11 @@ fn forget_missed_liveness<S: System>(run: &mut Run<'_, S>) {
 
 /// Executes all steps, and then the final checks. Ends early if a property fails or a process behaves differently than
 /// in its recording.
-fn execute<S: System<Process: EncodableMachine>>(
+fn execute<S: System>(
     run: &mut Run<'_, S>,
+    encodings: &Encodings<S::Process>,
     recorded: RecordedCluster<'_>,
+    lost_message_count: &mut u64,
 ) -> Result<Observed, Cancelled> {
     // A full recording lacks later inputs, so nothing can be judged after that time.
     let (mut steps, judged_until) = recorded_steps(&run.view(), recorded);
@@ -123,7 +136,9 @@ fn execute<S: System<Process: EncodableMachine>>(
     run.clients.calls_made = vec![u32::try_from(call_count).unwrap_or(u32::MAX)];
     excuse_liveness(run);
     let further_arrivals = further_arrivals(recorded.processes);
-    Rerun::new(run, start, Arrivals::Known(further_arrivals)).execute_steps(steps)?;
+    let mut rerun = Rerun::new(run, encodings, start, Arrivals::Known(further_arrivals));
+    rerun.execute_steps(steps)?;
+    *lost_message_count = rerun.lost_message_count();
     if run.timeline.observers.failure.is_none() {
         let now = run.timeline.time();
         run.timeline.observers.finish(&run.cluster, now);

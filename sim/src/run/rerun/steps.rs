@@ -1,7 +1,7 @@
 //! Turns recordings into a list of steps, ordered by time.
 
 use super::{ClientCall, InjectedFault, RecordedCluster};
-use crate::cluster::client_of;
+use crate::cluster::event::Client;
 use crate::run::view::RunView;
 use interregnum_core::recorded::{RecordedInput, Recording, TimedInput};
 use interregnum_core::{CallId, LocalTime};
@@ -105,7 +105,7 @@ fn arrived_calls<'a>(run: &RunView<'_>, recordings: &'a [Recording]) -> Vec<Time
     let to_step =
         |(id, arrived_at, process_index, call): (CallId, LocalTime, usize, &'a Vec<u8>)| {
             let of_same_client =
-                next_call.filter(|(next_id, _)| client_of(*next_id) == client_of(id));
+                next_call.filter(|(next_id, _)| Client::of(*next_id) == Client::of(id));
             let made_at = of_same_client.map_or(arrived_at, |(_, next_at)| next_at.min(arrived_at));
             next_call = Some((id, made_at));
             TimedStep { at: made_at, process_index, step: RecordedStep::Call(id, call) }

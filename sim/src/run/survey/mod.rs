@@ -48,7 +48,7 @@ impl Survey {
     pub(crate) fn of(system: &dyn ConfiguredSystem, run: &RunVariant<'_>) -> Self {
         let scenario = system.scenario();
         let Some(chaos) = &scenario.chaos else { return Self::default() };
-        let kinds = system.node_kinds();
+        let kinds = system.description().node_kinds;
         let mut roles = Vec::new();
         for word in system.target_words() {
             if kinds.iter().all(|kind| kind.name != *word) {
@@ -58,7 +58,7 @@ impl Survey {
         let has_episodes = scenario.cluster.nodes > 1
             && allows(chaos, ChaosKind::Crash)
             && allows(chaos, ChaosKind::Partition);
-        if system.program_nodes().len() < scenario.cluster.nodes.into() {
+        if system.programs().nodes.len() < scenario.cluster.nodes.into() {
             // Drawn settings give each seed other timeouts.
             let is_measurable =
                 system.profile().nests_runs && chaos.settings == ChaosSettings::Fixed;
@@ -83,7 +83,7 @@ impl Survey {
                 Some((outcome, sightings))
             });
             let Some((outcome, sightings)) = result else { continue };
-            survey.moments = sightings.into_moments(&kinds, system.program_nodes(), &outcome);
+            survey.moments = sightings.into_moments(kinds, system.programs().nodes, &outcome);
             survey.failover_time = role.and_then(|role| time_until_successor(&outcome, role));
             if survey.failover_time.is_some() {
                 survey.failover_role = role;
@@ -107,7 +107,6 @@ fn failover_of_machines(
 ) -> Option<Span> {
     let wait = chaos.lasts.0.mul_div_floor(1, 4).min(MAX_ELECTION);
     let mut trial = with_only(scenario, vec![pause_of(role).at(wait).lasting(wait)], wait.times(2));
-    trial.clear_repetitions();
     trial.edit_members(|members| {
         members.changes.clear();
         members.random = 0;
@@ -128,6 +127,7 @@ fn pause_of(role: &str) -> Fault {
 /// Returns the scenario with these faults in place of its own.
 fn with_only(scenario: &Scenario, faults: Vec<Fault>, length: Span) -> Scenario {
     Scenario {
+        script: None,
         faults,
         chaos: None,
         duration: Some(Duration(length)),
@@ -150,7 +150,7 @@ fn trial_scenario(system: &dyn ConfiguredSystem, chaos: &Chaos, role: Option<&st
         let start = length - eighth.times(2);
         faults.extend(restarts(system, start, eighth.times(2)));
     }
-    let commands = system.commands();
+    let commands = system.programs().commands;
     let drivers = commands.iter().filter(|command| CommandKind::of(command.name).is_driver());
     for (number, driver) in (0..DRIVER_STARTS).zip(drivers.cycle()) {
         faults.push(Fault::command(driver.name).at(length.mul_div_floor(number, DRIVER_STARTS)));
@@ -160,15 +160,15 @@ fn trial_scenario(system: &dyn ConfiguredSystem, chaos: &Chaos, role: Option<&st
 
 /// Returns crashes of the first server of each kind, one after another within `length`.
 fn restarts(system: &dyn ConfiguredSystem, start: Span, length: Span) -> Vec<Fault> {
-    let kinds = system.node_kinds();
+    let kinds = system.description().node_kinds;
     let mut nodes = Vec::new();
-    for kind in &kinds {
+    for kind in kinds {
         if !kind.is_client && !kind.is_service && !kind.is_spared_from(&Fault::crash(Target::All)) {
             nodes.extend(kind.nodes.iter().next());
         }
     }
     if kinds.is_empty() {
-        nodes.extend(system.program_nodes().iter().next());
+        nodes.extend(system.programs().nodes.iter().next());
     }
     let turn = length.mul_div_floor(1, nodes.len().max(1) as u64);
     // A replica that has missed much shows how it catches up.

@@ -1,6 +1,7 @@
 //! Collects the events of the trial, and sums them up by their kinds.
 
 use super::kinds_of_events::{constant_parts, distinctive_part, pattern_of_path};
+use crate::cluster::clock::TrueTime;
 use crate::outcome::{Outcome, TraceLine};
 use crate::plan::survey::{Moment, ProgramEvent};
 use crate::record::trace::Recorder;
@@ -10,7 +11,7 @@ use interregnum_core::{Activity, FileActivity, Fingerprint, NodeId, NodeSet, Pro
 use std::collections::BTreeMap;
 
 /// An event within this time after a start may belong to that start.
-const START_TIME_NS: u64 = 1_000_000_000;
+const START_TIME: Span = Span::secs(1);
 /// Ids without digits can make each line a kind of its own. Further kinds are ignored.
 const MAX_KINDS: usize = 1_000;
 
@@ -25,16 +26,16 @@ enum Seen {
 #[derive(Clone, Copy)]
 struct Sighting {
     node: NodeId,
-    at_ns: u64,
+    at: TrueTime,
     follows_restart: bool,
 }
 
 #[derive(Default)]
 struct NodeState {
     lives: u32,
-    started_at_ns: u64,
+    started_at: TrueTime,
     /// The time of its latest line, unless it has done something else since.
-    printed_at_ns: Option<u64>,
+    printed_at: Option<TrueTime>,
 }
 
 #[derive(Default)]
@@ -44,7 +45,7 @@ pub(super) struct Sightings {
 }
 
 impl Recorder for Sightings {
-    fn wants(&mut self, _: u64, _: u64, _: Fingerprint) -> bool {
+    fn wants(&mut self, _: u64, _: TrueTime, _: Fingerprint) -> bool {
         false
     }
 
@@ -54,17 +55,17 @@ impl Recorder for Sightings {
         true
     }
 
-    fn take_activity(&mut self, at_ns: u64, process: ProcessId, activity: Activity) {
+    fn take_activity(&mut self, at: TrueTime, process: ProcessId, activity: Activity) {
         let node = process.node;
         let state = self.nodes.entry(node).or_default();
         let seen = match activity {
             Activity::Wakes => {
                 state.lives += 1;
-                state.started_at_ns = at_ns;
+                state.started_at = at;
                 return;
             }
             // A fault after any line of a banner or of a stack trace would find the same state.
-            Activity::Prints(_) if state.printed_at_ns == Some(at_ns) => return,
+            Activity::Prints(_) if state.printed_at == Some(at) => return,
             Activity::Prints(line) => Seen::Line(constant_parts(&line)),
             Activity::Writes { link, .. } if link.peer != node => Seen::DataFor(link.peer),
             Activity::File { path, operation } => {
@@ -76,10 +77,10 @@ impl Recorder for Sightings {
             }
             _ => return,
         };
-        state.printed_at_ns = matches!(seen, Seen::Line(_)).then_some(at_ns);
-        let follows_restart = state.lives > 1 && at_ns - state.started_at_ns <= START_TIME_NS;
+        state.printed_at = matches!(seen, Seen::Line(_)).then_some(at);
+        let follows_restart = state.lives > 1 && at.since(state.started_at) <= START_TIME;
         if self.events.len() < MAX_KINDS || self.events.contains_key(&seen) {
-            self.events.entry(seen).or_default().push(Sighting { node, at_ns, follows_restart });
+            self.events.entry(seen).or_default().push(Sighting { node, at, follows_restart });
         }
     }
 }
@@ -104,8 +105,8 @@ impl Sightings {
         programs: NodeSet,
         trial: &Outcome,
     ) -> Vec<Moment> {
-        let start_ns = trial.start_of_faults().as_nanos();
-        let length = Span::nanos(trial.virtual_ns.saturating_sub(start_ns));
+        let start = TrueTime::ZERO.after(trial.start_of_faults());
+        let length = TrueTime(trial.virtual_ns).since(start);
         let mut groups = Vec::from_iter(kinds.iter().map(|kind| kind.nodes));
         if groups.is_empty() {
             groups.push(programs);
@@ -114,7 +115,7 @@ impl Sightings {
         for (event, sightings) in self.by_event(kinds) {
             for &nodes in &groups {
                 let mut own = sightings.clone();
-                own.retain(|it| nodes.contains(it.node) && it.at_ns >= start_ns);
+                own.retain(|it| nodes.contains(it.node) && it.at >= start);
                 if own.is_empty() {
                     continue;
                 }

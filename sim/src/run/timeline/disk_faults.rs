@@ -99,7 +99,8 @@ impl<M: Machine> Timeline<'_, M> {
     pub(super) fn apply_disk_faults(
         &mut self,
         cluster: &mut Cluster<M>,
-        (disk, requester): (NodeId, NodeId),
+        disk: NodeId,
+        requester: NodeId,
         DiskAccess { operation, record_kind, path }: DiskAccess<'_>,
     ) -> DiskFaultEffect {
         let mut effect = DiskFaultEffect::NoEffect;

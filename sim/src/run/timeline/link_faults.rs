@@ -52,12 +52,23 @@ pub(crate) enum LinkEffect {
 }
 
 impl ResolvedFilter {
+    /// Returns true if the fault concerns the link between these nodes, in either direction.
+    pub(crate) fn has_link(&self, one: NodeId, other: NodeId) -> bool {
+        let leads = |from, to| {
+            self.ends.nodes.contains(from)
+                && self.peers.as_ref().is_none_or(|peers| peers.nodes.contains(to))
+        };
+        let is_spared = self.spared.contains(one) || self.spared.contains(other);
+        !is_spared && (leads(one, other) || leads(other, one))
+    }
+
     /// Returns true if the fault affects this message, call, answer or notice.
     pub(super) fn matches<M: Machine>(
         &self,
         cluster: &Cluster<M>,
-        (from, to, payload): (Endpoint, Endpoint, Payload<'_, M>),
-        class_of: fn(&M::Message) -> &'static str,
+        from: Endpoint,
+        to: Endpoint,
+        payload: Payload<'_, M>,
     ) -> bool {
         let is_in = |end: Endpoint, ends: &LinkEnds| match end.node {
             Some(node) => ends.nodes.contains(node),
@@ -78,7 +89,7 @@ impl ResolvedFilter {
             && ![from.node, to.node].into_iter().flatten().any(|node| self.spared.contains(node))
             && self.link_kind.map_or(link_kind != LinkKind::Parts, |only| only == link_kind)
             && self.message_class.as_ref().is_none_or(
-                |only| matches!(payload, Payload::Message(message) if class_of(message) == only),
+                |only| matches!(payload, Payload::Message(message) if (cluster.class_of)(message) == only),
             )
     }
 }
@@ -93,7 +104,8 @@ impl LinkFault {
     pub(super) fn apply(
         &mut self,
         outcome: &mut SendOutcome,
-        (normal_delay, slow_end_delay): (Span, &mut Span),
+        normal_delay: Span,
+        slow_end_delay: &mut Span,
         now: TrueTime,
         copy_delay: Option<&DelayDistribution>,
     ) -> Option<Miss> {
@@ -201,8 +213,14 @@ mod tests {
             let filter = ResolvedFilter::default();
             let rng = SeededRng::new(1, RandomSource::Plan);
             let mut link_fault = LinkFault { fault_index: 0, filter, effect: *effect, rng };
-            let delays = (Span::millis(1), &mut slow_end_delay);
-            link_fault.apply(&mut outcome, delays, TrueTime::ZERO, Some(&distribution(2)));
+
+            link_fault.apply(
+                &mut outcome,
+                Span::millis(1),
+                &mut slow_end_delay,
+                TrueTime::ZERO,
+                Some(&distribution(2)),
+            );
         }
         let SendOutcome::Arrives { after, duplicate_after } = outcome else {
             panic!("nothing is lost")

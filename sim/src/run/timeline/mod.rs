@@ -27,7 +27,7 @@ use crate::cluster::{
     SendOutcome, TraceMark, grow_to,
 };
 use crate::run::observers::Observers;
-use crate::scenario::{Disks, NamedKind, Network, Ratio, Scenario};
+use crate::scenario::{ChaosKind, Disks, Network, Ratio, Scenario};
 use alarms::{Alarm, AlarmAction};
 use interregnum_core::{Machine, NodeId, NodeSet, ProcessId, Span, ThreadRests, Window};
 use std::collections::VecDeque;
@@ -78,8 +78,6 @@ pub(crate) struct Timeline<'r, M: Machine> {
     disk_rngs: Vec<Option<SeededRng>>,
     /// For each process, an alarm for each of its timers.
     timer_alarms: Vec<Vec<Alarm>>,
-    /// Returns the class of a message. Faults can be limited to one class.
-    pub(crate) class_of: fn(&M::Message) -> &'static str,
     /// Returns true if a timer stands for a computation.
     pub(crate) is_work: fn(&M::Timer) -> bool,
     /// Returns the seam that a process is at when this event happens.
@@ -121,7 +119,6 @@ impl<'r, M: Machine> Timeline<'r, M> {
             timer_rngs: vec![None; process_count],
             disk_rngs: vec![None; cluster.node_count()],
             timer_alarms: vec![Vec::new(); process_count],
-            class_of: |_| "",
             is_work: |_| false,
             seam_of: |_| None,
             client_alarms: vec![Alarm::default(); client_count as usize],
@@ -133,7 +130,7 @@ impl<'r, M: Machine> Timeline<'r, M> {
 
     /// Gives the links between these nodes the delays of the scenario's table, if it has one.
     pub(crate) fn follow_delay_table(&mut self, scenario: &Scenario, node_count: u8) {
-        let Some(table) = scenario.delay_table() else { return };
+        let Some(table) = scenario.network.delay_table() else { return };
         self.message_delay = DelayDistribution::new(&table.usual);
         for from in 0..node_count {
             let delay_to = |to| DelayDistribution::new(&table.delay(&scenario.cluster, from, to));
@@ -269,19 +266,21 @@ impl<'r, M: Machine> Timeline<'r, M> {
     fn apply_link_faults(
         &mut self,
         cluster: &mut Cluster<M>,
-        (from, to, payload): (Endpoint, Endpoint, Payload<'_, M>),
+        from: Endpoint,
+        to: Endpoint,
+        payload: Payload<'_, M>,
         mut outcome: SendOutcome,
     ) -> SendOutcome {
         let copy_delay = matches!(payload, Payload::Message(_)).then_some(&self.message_delay);
         let without_faults = outcome;
         let mut slow_end_delay = Span::ZERO;
         for fault in &mut self.link_faults {
-            if !fault.filter.matches(cluster, (from, to, payload), self.class_of) {
+            if !fault.filter.matches(cluster, from, to, payload) {
                 continue;
             }
             let miss = match without_faults {
                 SendOutcome::Arrives { after, .. } => {
-                    fault.apply(&mut outcome, (after, &mut slow_end_delay), self.now, copy_delay)
+                    fault.apply(&mut outcome, after, &mut slow_end_delay, self.now, copy_delay)
                 }
                 SendOutcome::Lost(_) => Some(Miss::Preceded),
             };
@@ -387,7 +386,7 @@ impl<M: Machine> Scheduler<M> for Timeline<'_, M> {
     }
 
     fn fault_of_class(&mut self, class: &str, ends: [NodeId; 2]) -> Option<u32> {
-        if class == NamedKind::ThreadRests.class() {
+        if class == ChaosKind::ThreadRests.class() {
             return self.rests_of(ends[0]).map(|rests| rests.fault_index);
         }
         self.link_faults
@@ -454,25 +453,26 @@ impl<M: Machine> Scheduler<M> for Timeline<'_, M> {
             SendOutcome::Arrives { after, duplicate_after }
         };
         let is_of_disk = matches!(payload, Payload::Disk);
-        let mut outcome = self.apply_link_faults(cluster, (from, to, payload), outcome);
+        let mut outcome = self.apply_link_faults(cluster, from, to, payload, outcome);
         if is_of_disk && let SendOutcome::Arrives { after: delayed, .. } = &mut outcome {
             // A shared disk gets its requests in order, so a late one would block a healed link.
             *delayed = (self.calm_at.since(self.now) + after).min(*delayed);
         }
         let Some(links) = &mut self.ordered_links else { return outcome };
-        links.keep_order((from, to), self.now, self.calm_at, outcome)
+        links.keep_order(from, to, self.now, self.calm_at, outcome)
     }
 
     fn decide_notice_delivery(
         &mut self,
         cluster: &mut Cluster<M>,
-        (from, to): (Endpoint, Endpoint),
+        from: Endpoint,
+        to: Endpoint,
     ) -> SendOutcome {
         let outcome = SendOutcome::Arrives { after: Span::ZERO, duplicate_after: None };
         if self.link_faults.is_empty() {
             return outcome;
         }
-        let mut outcome = self.apply_link_faults(cluster, (from, to, Payload::Notice), outcome);
+        let mut outcome = self.apply_link_faults(cluster, from, to, Payload::Notice, outcome);
         if let SendOutcome::Arrives { after, .. } = &mut outcome {
             // The end of a process is reported after its notices, so a late one would block a healed supervisor.
             *after = self.calm_at.since(self.now).min(*after);
@@ -508,7 +508,7 @@ impl<M: Machine> Scheduler<M> for Timeline<'_, M> {
         requester: NodeId,
         access: DiskAccess<'_>,
     ) -> DiskFaultEffect {
-        self.apply_disk_faults(cluster, (disk, requester), access)
+        self.apply_disk_faults(cluster, disk, requester, access)
     }
 
     fn disk_delay(

@@ -18,10 +18,15 @@ impl OrderedLinks {
         Self { longest_delay, last_arrivals: LiteMap::new_vec() }
     }
 
+    pub(crate) fn last_arrival(&self) -> Option<TrueTime> {
+        self.last_arrivals.values().copied().max()
+    }
+
     /// Delays a message until its predecessor has arrived. A duplicate arrives together with it.
     pub(super) fn keep_order(
         &mut self,
-        (from, to): (Endpoint, Endpoint),
+        from: Endpoint,
+        to: Endpoint,
         now: TrueTime,
         calm_at: TrueTime,
         outcome: SendOutcome,

@@ -42,6 +42,8 @@ pub(crate) enum ScheduledEvent {
     AwaitPrograms,
     /// The checks look at a cluster that may take no steps.
     Tick,
+    /// A wait of the script may be over.
+    Deadline,
 }
 
 /// Two `u16` packed into a `u32`. So every event has at most one field, and is passed in two registers.

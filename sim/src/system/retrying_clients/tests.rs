@@ -113,7 +113,9 @@ impl SingleClient {
         for action in self.workload.actions.drain(..) {
             match action {
                 ClientAction::WaitsLonger { .. } => {}
-                ClientAction::Wake { after, .. } => self.alarm = self.now.after(after),
+                ClientAction::Wake { after, .. } | ClientAction::Pause { usual: after, .. } => {
+                    self.alarm = self.now.after(after)
+                }
                 ClientAction::Call { id, to, call: request, .. } => {
                     assert_eq!(to.part, NodePart(1));
                     self.sent_calls.push(SentCall { at: self.now, id, node: to.node.0, request });

@@ -142,7 +142,11 @@ fn no_assignment_is_better_than_the_chosen_one() {
                     && other.is_subset(working.union(spares))
             });
             let fewest = scores.iter().map(|(_, other)| case.fewest_shared(*other)).min();
-            assert_eq!(Some(selection.shared_count(&ranks)), fewest, "seed {seed}");
+            assert_eq!(
+                Some(super::super::assignment::shared_count(&case.groups, &ranks)),
+                fewest,
+                "seed {seed}"
+            );
             separated_count += u32::from(!case.groups.is_empty());
         }
         if case.groups.is_empty() && working.len() as usize == case.rank_count {

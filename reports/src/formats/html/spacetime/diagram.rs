@@ -5,8 +5,8 @@
 //! of its own that spans the rows from its cause to its effect.
 
 use interregnum_sim::cluster::event::EventKind as Kind;
-use interregnum_sim::outcome::stored_text::{node_number, part_number};
-use maud::{Markup, html};
+use interregnum_sim::outcome::{node_number, part_number};
+use maud::{Html, html};
 use std::collections::BTreeMap;
 
 /// The most lanes. The processes with the fewest rows have none.
@@ -26,10 +26,10 @@ pub(super) struct Row<'r> {
     /// The index of the row that caused this one.
     pub(super) cause: Option<usize>,
     pub(super) is_evidence: bool,
-    pub(super) text: Markup,
+    pub(super) text: Html,
 }
 
-pub(super) fn draw(rows: &[Row<'_>], name_of_process: &dyn Fn(&str) -> String) -> Markup {
+pub(super) fn draw(rows: &[Row<'_>], name_of_process: &dyn Fn(&str) -> String) -> Html {
     let lanes = lanes(rows);
     let name_of_lane = |lane: &str| match lane {
         lane if lane.starts_with("client-") => lane.replace("client-", "c"),
@@ -87,7 +87,7 @@ fn lanes<'r>(rows: &[Row<'r>]) -> Vec<&'r str> {
 }
 
 /// Draws an arrow between two places, each a horizontal position and a row.
-fn arrow(from: (usize, usize), to: (usize, usize), kind: Option<Kind>) -> Markup {
+fn arrow(from: (usize, usize), to: (usize, usize), kind: Option<Kind>) -> Html {
     let is_level = from.1 == to.1;
     html! {
         svg.arrow.lost[kind == Some(Kind::Dropped)] aria-hidden="true"

@@ -8,8 +8,7 @@ use diagram::Row;
 use interregnum_sim::campaign::recording::FailureRecording;
 use interregnum_sim::cluster::event::EventKind;
 use interregnum_sim::outcome::TraceLine;
-use interregnum_sim::outcome::stored_text::kind_named;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 mod diagram;
 mod neighbour;
@@ -20,7 +19,7 @@ const MAX_LINES: usize = 700;
 const COLOURS: usize = 4;
 
 /// Shows the steps of an explanation. `prefix` separates the addresses of several runs on one page.
-pub(super) fn steps(explanation: &Explanation, prefix: &str) -> Markup {
+pub(super) fn steps(explanation: &Explanation, prefix: &str) -> Html {
     let marked = |text| with_marked_names(text, &explanation.sentence);
     let rows = explanation.steps.iter().enumerate().map(|(index, step)| {
         let Step { what, change, evidence, .. } = step;
@@ -29,7 +28,7 @@ pub(super) fn steps(explanation: &Explanation, prefix: &str) -> Markup {
             time: format_instant(step.at_ns),
             lane: Some(&step.process),
             sender: step.peer.as_deref(),
-            kind: kind_named(&step.kind),
+            kind: EventKind::named(&step.kind),
             cause: step.cause,
             is_evidence: evidence.is_some(),
             text: html! {
@@ -52,7 +51,7 @@ pub(super) fn steps(explanation: &Explanation, prefix: &str) -> Markup {
 }
 
 /// Gives each name of the failure its own colour, wherever `text` has it.
-pub(super) fn with_marked_names(text: &str, failure: &str) -> Markup {
+pub(super) fn with_marked_names(text: &str, failure: &str) -> Html {
     let names: Vec<_> = names_in(failure).filter(|name| name.parse::<u64>().is_err()).collect();
     html! {
         @for token in tokens(text) {
@@ -69,7 +68,7 @@ pub(super) fn recorded(
     recording: &FailureRecording,
     prefix: &str,
     notation: &[(String, String)],
-) -> Markup {
+) -> Html {
     let lines = &recording.lines[recording.lines.len().saturating_sub(MAX_LINES)..];
     let rows = (0..lines.len()).map(|index| event_row(lines, index, prefix));
     html! {
@@ -85,7 +84,7 @@ pub(super) fn recorded(
 fn event_row<'r>(lines: &'r [TraceLine], index: usize, prefix: &str) -> Row<'r> {
     let line = &lines[index];
     let earlier = &lines[..index];
-    let kind = kind_named(&line.kind);
+    let kind = EventKind::named(&line.kind);
     let [lane, peer] = line.ends();
     let skipped = earlier
         .last()
@@ -116,7 +115,7 @@ fn event_row<'r>(lines: &'r [TraceLine], index: usize, prefix: &str) -> Row<'r> 
     }
 }
 
-fn notation_list(notation: &[(String, String)]) -> Markup {
+fn notation_list(notation: &[(String, String)]) -> Html {
     const COMMON_NOTATION: [(&str, &str); 7] = [
         ("● ○ ■ ◆", "a message or a call; a timer; the disk; a fault or a start"),
         ("n1, n1/p2", "node 1; process 2 of node 1, if a node has several processes"),

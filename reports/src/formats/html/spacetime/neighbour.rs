@@ -6,7 +6,7 @@
 use crate::formatting::{format_count, format_number, format_time, shortened};
 use interregnum_sim::campaign::recording::{FailureRecording, NeighbourRun};
 use interregnum_sim::outcome::TraceLine;
-use maud::{Markup, html};
+use maud::{Html, html};
 use similar::{Algorithm, capture_diff_slices};
 
 /// The highest number of lines shown of each run.
@@ -14,7 +14,7 @@ const MAX_LINES: usize = 60;
 /// The highest number of characters shown of each line.
 const MAX_CHARS: usize = 300;
 
-pub(super) fn section(recording: &FailureRecording) -> Markup {
+pub(super) fn section(recording: &FailureRecording) -> Html {
     html! {
         summary { "A similar run that did not fail" }
         @match &recording.neighbour {
@@ -27,7 +27,7 @@ pub(super) fn section(recording: &FailureRecording) -> Markup {
     }
 }
 
-fn first_difference(neighbour: &NeighbourRun, total: u64) -> Markup {
+fn first_difference(neighbour: &NeighbourRun, total: u64) -> Html {
     let NeighbourRun { what, seed, fingerprint, differs_at, here, there, .. } = neighbour;
     let here = first_lines(here);
     let there = first_lines(there);
@@ -49,7 +49,7 @@ fn first_difference(neighbour: &NeighbourRun, total: u64) -> Markup {
             }
         }
         @if !neighbour.alike {
-            (side_by_side(here, there, (*differs_at, has_failed)))
+            (side_by_side(here, there, *differs_at, has_failed))
             p.soft {
                 @if has_failed { "This run failed there, and the other one continued." }
                 @else { "Both runs continue, but later lines are not compared." }
@@ -63,8 +63,9 @@ fn first_difference(neighbour: &NeighbourRun, total: u64) -> Markup {
 fn side_by_side(
     here: &[TraceLine],
     there: &[TraceLine],
-    (differs_at, has_failed): (u64, bool),
-) -> Markup {
+    differs_at: u64,
+    has_failed: bool,
+) -> Html {
     let pairs = matching_pairs(here, there);
     let last = pairs.iter().rposition(|(here, _)| here.is_some());
     let (before_end, after_end) = pairs.split_at(last.map_or(0, |last| last + 1));
@@ -85,7 +86,7 @@ fn side_by_side(
 }
 
 /// Shows what the other run did on the involved nodes at the time of the failure.
-fn at_failure_time(neighbour: &NeighbourRun) -> Markup {
+fn at_failure_time(neighbour: &NeighbourRun) -> Html {
     html! {
         @if !neighbour.meanwhile.is_empty() {
             p { "Up to the time of the failure, the other run did this on the involved nodes:" }
@@ -117,7 +118,7 @@ fn matching_pairs<'l>(here: &'l [TraceLine], there: &'l [TraceLine]) -> Vec<Line
     pairs
 }
 
-fn pair_row((here, there): LinePair<'_>, differs_at: u64) -> Markup {
+fn pair_row((here, there): LinePair<'_>, differs_at: u64) -> Html {
     let is_same = here.map(comparison_key) == there.map(comparison_key);
     let is_first_difference = here.or(there).is_some_and(|line| line.line == differs_at);
     let class = match (is_same, is_first_difference) {
@@ -128,7 +129,7 @@ fn pair_row((here, there): LinePair<'_>, differs_at: u64) -> Markup {
     html! { tr class=(class) { (line_cells(here, is_same, "+")) (line_cells(there, is_same, "−")) } }
 }
 
-fn line_cells(line: Option<&TraceLine>, is_same: bool, sign: &str) -> Markup {
+fn line_cells(line: Option<&TraceLine>, is_same: bool, sign: &str) -> Html {
     html! {
         td.n { @if let Some(line) = line { (format_time(line.at_ns)) } }
         td { @if let Some(line) = line {
@@ -139,7 +140,7 @@ fn line_cells(line: Option<&TraceLine>, is_same: bool, sign: &str) -> Markup {
 }
 
 /// Returns the text of a line. A long text is folded away, because it would hide the lines around it.
-fn shown_text(line: &TraceLine) -> Markup {
+fn shown_text(line: &TraceLine) -> Html {
     match shortened(&line.what, MAX_CHARS) {
         None => html! { (line.what) },
         Some(short) => html! { details { summary { (short) "…" } (line.what) } },

@@ -2,7 +2,7 @@
 
 use crate::formats::bars::chart::{BOTTOM, MAX_VALUE, RULE, axes, picture, steps, time_axis};
 use crate::formatting::{format_decimal, format_number, format_time};
-use maud::{Markup, html};
+use maud::{Html, html};
 use plotters::prelude::*;
 
 /// Draws a small chart for each named series of a campaign. Its points are seconds, each with the count from then on.
@@ -10,7 +10,7 @@ pub(in crate::formats::html) fn figure(
     title: &str,
     end_seconds: u64,
     series: &[(&str, Vec<(u64, u64)>)],
-) -> Markup {
+) -> Html {
     let nanos = |seconds: u64| seconds.saturating_mul(1_000_000_000).min(MAX_VALUE);
     let end = nanos(end_seconds.max(1));
     let chart = |name: &str, points: &[(u64, u64)]| {
@@ -18,12 +18,15 @@ pub(in crate::formats::html) fn figure(
         let last = format_number(points.last().map_or(0, |(_, count)| *count));
         let highest = points.iter().map(|(_, count)| *count).max().unwrap_or(0);
         let label = format!("{name}: {last} after {}", format_time(end));
-        let picture = picture((2_500, 1_150), &label, |area| {
+        let picture = picture(2_500, 1_150, &label, |area| {
             let mut chart = axes(
                 &area.margin(70, 0, 0, 0),
-                (500, BOTTOM),
-                (time_axis(&(0..end), 4), &|at| format_time(*at)),
-                (0..highest.clamp(1, MAX_VALUE), &|count| short_value(*count, 0)),
+                500,
+                BOTTOM,
+                time_axis(&(0..end), 4),
+                &|at| format_time(*at),
+                0..highest.clamp(1, MAX_VALUE),
+                &|count| short_value(*count, 0),
             )?;
             let line = PathElement::new(steps(&chart, &points), RULE.stroke_width(18));
             chart.draw_series([line]).map(drop)

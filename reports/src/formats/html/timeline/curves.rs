@@ -6,7 +6,7 @@ use crate::formats::bars::chart::{MAX_VALUE, RULE, SOFT};
 use crate::formats::bars::figure::{Figure, Paint, Span, Values, cut, powers_of_ten};
 use crate::formatting::{format_count, format_decimal, format_number, format_time};
 use interregnum_sim::check::Curve;
-use maud::{Markup, html};
+use maud::{Html, html};
 use plotters::style::Color;
 
 /// The highest number of curves.
@@ -19,9 +19,9 @@ const MAX_MARKS: usize = 100;
 const MAX_LINEAR_RATIO: u64 = 50;
 
 /// Draws each curve of a check that has points.
-pub(super) fn figures(shown: &Shown<'_>) -> Markup {
+pub(super) fn figures(shown: &Shown<'_>) -> Html {
     let curves = shown.outcome.curves.iter();
-    let curves = curves.filter(|curve| !curve.points.is_empty() && curve.time_line_row().is_none());
+    let curves = curves.filter(|curve| !curve.points.is_empty());
     let hidden = curves.clone().count().saturating_sub(MAX_CURVES);
     html! {
         @for curve in curves.take(MAX_CURVES) { (figure(curve, shown)) }
@@ -29,7 +29,7 @@ pub(super) fn figures(shown: &Shown<'_>) -> Markup {
     }
 }
 
-fn figure(curve: &Curve, shown: &Shown<'_>) -> Markup {
+fn figure(curve: &Curve, shown: &Shown<'_>) -> Html {
     let values = || curve.points.iter().map(|(_, value)| MAX_VALUE.min(*value));
     let lowest = values().min().unwrap_or(0);
     let highest = values().max().unwrap_or(0);
@@ -85,7 +85,7 @@ fn summary(curve: &Curve) -> String {
 }
 
 /// Lists the marks with their times, because not every label has room in the picture.
-fn marks_list(marks: &[(u64, String)]) -> Markup {
+fn marks_list(marks: &[(u64, String)]) -> Html {
     html! {
         details {
             summary { "Marks of this curve" }

@@ -6,7 +6,7 @@ use crate::formats::bars::figure::{Figure, Paint, Row, Span};
 use crate::story::scene::{is_held_at, moved_first};
 use crate::story::words::{calm_began_ns, end_ns};
 use interregnum_sim::check::{HolderTerm, RoleLane};
-use interregnum_sim::internal::Topic;
+use interregnum_sim::measure::table::Topic;
 
 const MAX_LANES: usize = 4;
 /// The number of terms that the simulator keeps of a lane: the last ones.
@@ -60,7 +60,7 @@ impl<'r> Shown<'r> {
     fn rivals_in(&self, lane: &'r RoleLane) -> Vec<&'r HolderTerm> {
         let Some(violation) = &self.outcome.violation else { return Vec::new() };
         let is_blamed =
-            |term: &HolderTerm| term.node().is_some_and(|it| self.story.blamed.contains(&it));
+            |term: &HolderTerm| term.node.is_some_and(|it| self.story.blamed.contains(&it));
         let held =
             lane.terms.iter().filter(|term| is_held_at(term, violation.at_ns) && is_blamed(term));
         let rivals = Vec::from_iter(held.take(2));
@@ -75,16 +75,15 @@ impl<'r> Shown<'r> {
         for (index, term) in terms.iter().enumerate() {
             let to_ns = term.ended.as_ref().map_or(u64::MAX, |(at_ns, _)| *at_ns);
             if rivals.get(1) == Some(&term) {
-                second = Some(Span {
-                    label: name_of(term.holder_and_detail().0),
-                    ..RIVAL.span(term.from_ns, to_ns)
-                });
+                second =
+                    Some(Span { label: name_of(&term.who), ..RIVAL.span(term.from_ns, to_ns) });
                 continue;
             }
             let next_ns = terms.get(index + 1).map_or(u64::MAX, |next| next.from_ns);
             let paint = if rivals.contains(&term) { RIVAL } else { HELD };
             let alone = paint.span(term.from_ns, to_ns.min(next_ns));
-            let names = [&term.who, term.holder_and_detail().0, term.short_name()].into_iter();
+            let full_name = term.full_name();
+            let names = [&full_name, &term.who].into_iter().chain(&term.detail);
             let mut labelled = names.map(|name| Span { label: name_of(name), ..alone });
             let span = labelled.find(|span| figure.has_room_for_label(span)).unwrap_or(alone);
             spans.push(Span { to: to_ns, ..span });

@@ -8,6 +8,7 @@ mod odds;
 mod outages;
 mod rows;
 mod waits;
+mod without_story;
 
 use crate::explanation::NodeNames;
 use crate::formats::bars::figure::Figure;
@@ -15,9 +16,9 @@ use crate::formatting::format_number;
 use crate::story::Story;
 pub(super) use course::figure as course_figure;
 use interregnum_sim::check::ReportTable;
-use interregnum_sim::internal::Topic;
+use interregnum_sim::measure::table::Topic;
 use interregnum_sim::outcome::Outcome;
-use maud::{Markup, html};
+use maud::{Html, html};
 pub(super) use odds::odds_section;
 
 /// The time line goes on after a failure for this part of the time before it.
@@ -43,11 +44,15 @@ impl Shown<'_> {
         }
     }
 
-    pub(super) fn figure(&self) -> Markup {
+    pub(super) fn figure(&self) -> Html {
         let mut figure = Figure::new(0, self.end_ns());
         self.add_phases(&mut figure);
-        self.add_faults(&mut figure);
-        self.add_nodes(&mut figure);
+        if self.story.nodes.is_empty() {
+            self.add_rows_without_story(&mut figure);
+        } else {
+            self.add_faults(&mut figure);
+            self.add_nodes(&mut figure);
+        }
         let hidden_lanes = self.add_lanes(&mut figure);
         self.add_outages(&mut figure);
         waits::add_to(&mut figure, self.outcome);
@@ -61,12 +66,12 @@ impl Shown<'_> {
     }
 
     /// Shows the curves and the tables, folded.
-    pub(super) fn further_figures(&self) -> Markup {
+    pub(super) fn further_figures(&self) -> Html {
         html! {
             details {
                 summary { "The curves and tables of this run" }
                 (curves::figures(self))
-                @for table in self.outcome.tables_of_checks() { (system_table(table)) }
+                @for table in self.outcome.tables.iter() { (system_table(table)) }
                 (outages::outages_table(&self.outcome.latency))
                 (waits::waits_summary(self.outcome))
             }
@@ -75,7 +80,7 @@ impl Shown<'_> {
 }
 
 /// Shows a table that the system has filled.
-fn system_table(table: &ReportTable) -> Markup {
+fn system_table(table: &ReportTable) -> Html {
     html! {
         h4 { (table.title) }
         (super::table::plain(&table.columns, &table.rows))

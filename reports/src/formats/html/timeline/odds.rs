@@ -5,17 +5,14 @@ use crate::formats::bars::figure::{Figure, Paint, Values};
 use crate::formatting::format_time;
 use interregnum_sim::campaign::odds::{FailureOdds, steepest_rise};
 use interregnum_sim::outcome::Outcome;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The highest number of events that are listed for the steepest rise.
 const MAX_EVENTS: usize = 4;
 
 /// Draws the odds of the failure over time, and lists the events at their steepest rise. To estimate the odds at some
 /// time, the simulator repeated the run up to there, and continued it many times with other random choices.
-pub(in crate::formats::html) fn odds_section(
-    outcome: &Outcome,
-    estimates: &[FailureOdds],
-) -> Markup {
+pub(in crate::formats::html) fn odds_section(outcome: &Outcome, estimates: &[FailureOdds]) -> Html {
     let Some(rise) = steepest_rise(estimates) else { return html! {} };
     let is_likely_at_once = estimates[0].failed * 4 >= estimates[0].futures * 3;
     let before_rise = estimates[rise - 1];

@@ -5,9 +5,9 @@ use super::rows::BAND_HEIGHT;
 use crate::formats::bars::chart::{BAD, PAUSE};
 use crate::formats::bars::figure::{Figure, Paint};
 use crate::formatting::{format_number, format_time};
-use interregnum_sim::internal::Topic;
+use interregnum_sim::measure::table::Topic;
 use interregnum_sim::run::latency::{Latency, Outage};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The number of rows of the table.
 const MAX_ROWS: usize = 50;
@@ -32,7 +32,7 @@ impl Shown<'_> {
         let outages = listed_outages(&self.outcome.latency);
         let mut failure = self.outcome.last_outage();
         if self.broken == Some(Topic::Clients) {
-            let measures = self.outcome.measures().unwrap_or_default();
+            let measures = self.outcome.measures.clone().unwrap_or_default();
             let longest =
                 measures.outages_among(&outages).into_iter().max_by_key(|it| it.lasted_ns);
             failure = longest.and_then(|part| {
@@ -54,7 +54,7 @@ impl Shown<'_> {
 }
 
 /// Lists the outages in a table.
-pub(super) fn outages_table(latency: &Latency) -> Markup {
+pub(super) fn outages_table(latency: &Latency) -> Html {
     let outages = listed_outages(latency);
     let row = |it: &Outage| [it.at_ns, it.until_ns(), it.lasted_ns].map(format_time).to_vec();
     let rows: Vec<_> = outages.iter().take(MAX_ROWS).map(row).collect();

@@ -2,8 +2,10 @@ use super::*;
 use crate::story::scene::{Condition, NodeStates};
 use crate::story::{Moment, MomentKind};
 use crate::test_data;
+use interregnum_core::NodeId;
 use interregnum_sim::check::{Curve, Highlight, HighlightKind, HolderTerm, RoleLane};
-use interregnum_sim::outcome::Observed;
+use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::outcome::{Observed, RowSubject, TimeLineRow};
 use interregnum_sim::run::latency::{Latency, LatencyBucket, Outage};
 
 const SECOND: u64 = 1_000_000_000;
@@ -15,7 +17,7 @@ fn page_with(broken: Option<Topic>, change: impl FnOnce(&mut Outcome, &mut Story
     outcome.virtual_ns = 10 * SECOND;
     let kind = HighlightKind::Calm;
     outcome.highlights =
-        vec![Highlight { at_ns: 9 * SECOND, node: None, kind, what: String::new() }];
+        vec![Highlight { at_ns: 9 * SECOND, node: None, kind, what: String::new(), fault: None }];
     let node = |node| NodeStates {
         node,
         name: format!("n{node}"),
@@ -49,15 +51,16 @@ fn has_label(page: &str, label: &str) -> bool {
     page.contains(&format!(">\n{label}\n</text>"))
 }
 
-fn row(name: &str, points: &[(u64, u64)]) -> Curve {
-    Curve { points: points.to_vec(), ..Curve::new(&format!("time line: {name}"), "", 0) }
+fn row(subject: RowSubject, points: &[(u64, u64)]) -> TimeLineRow {
+    TimeLineRow { subject, points: points.to_vec() }
 }
 
-fn lane(terms: &[(&str, u64, Option<u64>)]) -> RoleLane {
+fn lane(terms: &[(u8, u64, Option<u64>)]) -> RoleLane {
     let mut lane = RoleLane::new("role 0", "led");
     for (who, from, to) in terms {
         let ended = to.map(|to| (to * SECOND, "crashed".to_owned()));
-        lane.terms.push(HolderTerm { who: (*who).to_owned(), from_ns: from * SECOND, ended });
+        lane.terms
+            .push(HolderTerm { ended, ..HolderTerm::new(NodeId(*who), TrueTime(from * SECOND)) });
     }
     lane
 }
@@ -74,7 +77,7 @@ fn few_faults_have_their_words_and_many_have_a_band() {
 fn only_the_failure_is_red() {
     let failover = |outcome: &mut Outcome, story: &mut Story| {
         story.moments = faults(2);
-        outcome.lanes = vec![lane(&[("n0", 0, Some(1)), ("n1", 4, None)])];
+        outcome.lanes = vec![lane(&[(0, 0, Some(1)), (1, 4, None)])];
         outcome.latency.outages = vec![Outage { at_ns: SECOND, lasted_ns: 3 * SECOND }];
     };
     assert!(!page_with(None, failover).contains(RED));
@@ -83,7 +86,7 @@ fn only_the_failure_is_red() {
     let two_leaders = page_with(None, |outcome, story| {
         outcome.violation = test_data::outcome(1, Observed::Violated, 0).violation;
         outcome.violation.as_mut().unwrap().at_ns = 4 * SECOND;
-        outcome.lanes = vec![lane(&[("n0", 0, None), ("n2", 4, None)])];
+        outcome.lanes = vec![lane(&[(0, 0, None), (2, 4, None)])];
         story.blamed = vec![0, 2];
     });
     let wide =
@@ -94,12 +97,12 @@ fn only_the_failure_is_red() {
 
 #[test]
 fn the_latency_is_drawn_and_all_calls_are_counted() {
-    let page = |bucket, count, curves| {
+    let page = |bucket, count, time_line| {
         let latency =
             Latency { bucket_ns: SECOND, buckets: vec![bucket; count], ..Latency::default() };
         page_of(|run| {
             run.latency = latency;
-            run.curves = curves;
+            run.time_line = time_line;
         })
     };
     let shown = |page: &str| page.contains("latency</span>");
@@ -107,7 +110,7 @@ fn the_latency_is_drawn_and_all_calls_are_counted() {
         LatencyBucket { answered: 1, worst_ns: 5, total_ns: 5, ..LatencyBucket::default() };
     assert!(shown(&page(served, 6, Vec::new())));
     assert!(!shown(&page(served, 5, Vec::new())), "too few buckets for a chart");
-    let refused = vec![row("refused", &[(0, 3), (1, 4), (2, 0)])];
+    let refused = vec![row(RowSubject::Refused, &[(0, 3), (1, 4), (2, 0)])];
     let all = page(LatencyBucket { repeated: 3, waiting: 2, ..served }, 6, refused);
     let counts =
         "Repeated calls: 18. Clients still waiting at the end: 12. Refused or redirected calls: 7.";
@@ -130,7 +133,9 @@ fn any_numbers_give_a_small_picture() {
                 Latency { bucket_ns: other, buckets: vec![bucket; 9], ..Latency::default() };
             let points = [(one, other), (other, one)];
             let own = Curve { points: points.into(), ..Curve::default() };
-            run.curves = vec![row("down 255", &points), row("refused", &points), own];
+            run.time_line =
+                vec![row(RowSubject::Down(255), &points), row(RowSubject::Refused, &points)];
+            run.curves = vec![own];
             run.virtual_ns = one;
             run.highlights[0].at_ns = other;
         });

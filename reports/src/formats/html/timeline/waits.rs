@@ -1,12 +1,12 @@
 //! Shows what became of the calls of clients: how long the served ones took, and how many were refused.
 
-use crate::formats::bars::chart::GOOD;
+use crate::formats::bars::chart::{GOOD, RULE};
 use crate::formats::bars::figure::{Figure, Paint, Values, powers_of_ten};
 use crate::formatting::{format_count, format_number, format_time};
 use interregnum_sim::outcome::Outcome;
-use interregnum_sim::outcome::stored_text::TimeLineRow;
+use interregnum_sim::outcome::RowSubject;
 use interregnum_sim::run::latency::LatencyBucket;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The lowest number of buckets that are worth drawing.
 const MIN_BUCKETS: usize = 6;
@@ -15,12 +15,12 @@ const MAX_ROWS: usize = 16;
 
 /// Returns the periods with refusals or redirects, each with their number.
 fn refusals(outcome: &Outcome) -> impl Iterator<Item = (u64, u64, u64)> {
-    let rows = outcome.time_line().filter(|(row, _)| *row == TimeLineRow::Refused);
-    let pairs = rows.flat_map(|(_, points)| points.windows(2)).filter(|pair| pair[0].1 > 0);
+    let rows = outcome.time_line.iter().filter(|row| row.subject == RowSubject::Refused);
+    let pairs = rows.flat_map(|row| row.points.windows(2)).filter(|pair| pair[0].1 > 0);
     pairs.map(|pair| (pair[0].0, pair[1].0, pair[0].1))
 }
 
-/// Adds a chart of the waits that ended with a result.
+/// Adds a chart of the waits that ended with a result, and of those in queues.
 pub(super) fn add_to(figure: &mut Figure<'_>, outcome: &Outcome) {
     let latency = &outcome.latency;
     let paint = Paint::new("", GOOD);
@@ -35,11 +35,19 @@ pub(super) fn add_to(figure: &mut Figure<'_>, outcome: &Outcome) {
     let mean = |waits: &LatencyBucket| waits.total_ns.checked_div(waits.answered);
     let shortest = buckets.iter().filter_map(|(_, waits)| mean(waits)).min();
     let Some(shortest) = shortest else { return };
-    let longest = buckets.iter().map(|(_, waits)| waits.worst_ns).max().unwrap_or(0);
+    let mut longest = buckets.iter().map(|(_, waits)| waits.worst_ns).max().unwrap_or(0);
     let points = |value: &dyn Fn(&LatencyBucket) -> u64| {
         let end = buckets.last().map(|(span, _)| (span.to, 0));
         buckets.iter().map(|(span, waits)| (span.from, value(waits))).chain(end).collect()
     };
+    let mut series = vec![
+        (Paint::new("", GOOD).pale(), points(&|waits| waits.worst_ns)),
+        (Paint::new("latency", GOOD), points(&|waits| mean(waits).unwrap_or(0))),
+    ];
+    for row in outcome.time_line.iter().filter(|row| row.subject == RowSubject::Queue) {
+        longest = row.points.iter().fold(longest, |longest, (_, wait)| longest.max(*wait));
+        series.push((Paint::new("longest queue", RULE), row.points.clone()));
+    }
     figure.values = Some(Values {
         height: 480,
         // The shortest wait needs a visible column. Labels are whole microseconds.
@@ -47,15 +55,12 @@ pub(super) fn add_to(figure: &mut Figure<'_>, outcome: &Outcome) {
         is_logarithmic: true,
         is_filled: true,
         format: &|ns| format_time(*ns),
-        series: vec![
-            (Paint::new("", GOOD).pale(), points(&|waits| waits.worst_ns)),
-            (Paint::new("latency", GOOD), points(&|waits| mean(waits).unwrap_or(0))),
-        ],
+        series,
     });
 }
 
 /// Describes the waiting times in a sentence and a table.
-pub(super) fn waits_summary(outcome: &Outcome) -> Markup {
+pub(super) fn waits_summary(outcome: &Outcome) -> Html {
     let latency = &outcome.latency;
     let refused = refusals(outcome).fold(0_u64, |sum, (.., count)| sum.saturating_add(count));
     let total = sum(&latency.buckets);
@@ -68,7 +73,7 @@ pub(super) fn waits_summary(outcome: &Outcome) -> Markup {
     html! {
         p.soft {
             "Clients waited for " (format_count(total.answered, "answer")) ": " (format_time(mean)) " on average and "
-            (format_time(total.worst_ns)) " at most, from the first call to the first answer. Repeated calls: "
+            (format_time(total.worst_ns)) " at most, from the first call to the first answer. Requests that ended in a refusal or never ended do not count. Repeated calls: "
             (format_number(total.repeated)) ". Clients still waiting at the end: " (format_number(total.waiting)) "."
             @if refused > 0 { " Refused or redirected calls: " (format_number(refused)) "." }
         }

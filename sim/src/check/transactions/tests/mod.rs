@@ -3,6 +3,7 @@ mod planted_bugs;
 mod store;
 
 use super::history::Analysis;
+use super::history::TransactionId;
 use super::wording::Wording;
 use super::*;
 

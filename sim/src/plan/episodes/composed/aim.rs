@@ -7,10 +7,11 @@ use super::Composer;
 use super::fault_kinds::Impact;
 use crate::plan::cluster_info::ClusterInfo;
 use crate::plan::episodes::elections::holder_of;
-use crate::plan::episodes::script::when;
+use crate::plan::episodes::script::AtSeam;
+use crate::plan::episodes::script::{reached_by, when};
 use crate::plan::survey::{Moment, ProgramEvent};
 use crate::scenario::{
-    AnyKind, CommandKind, Fault, SYNC_SEAM, SeamSide, SeamTarget, SeamTrigger, Target, WRITE_SEAM,
+    ChaosKind, CommandKind, Fault, SYNC_SEAM, SeamSide, SeamTarget, SeamTrigger, Target, WRITE_SEAM,
 };
 use interregnum_core::{NodeSet, Span};
 
@@ -268,7 +269,7 @@ impl Composer<'_> {
     }
 
     /// Returns a fault of this kind with its target and its seam.
-    pub(super) fn fault_at(&mut self, aim: &Aim, kind: AnyKind) -> Fault {
+    pub(super) fn fault_at(&mut self, aim: &Aim, kind: ChaosKind) -> Fault {
         let impact = Impact::of(kind);
         // Only such a fault begins exactly at the seam. Others begin when the step is over.
         let interrupts = aim.victim == Victim::Reaching && impact.interrupts_step();
@@ -297,9 +298,9 @@ impl Composer<'_> {
         if aim.is_rare(self.timeout) {
             within = self.script.cluster.chaos_length;
         }
-        fault = when(fault, (aim.side, &seam_of(&moment.event)), aim.nth, within);
-        fault.reached_by = (!interrupts).then(|| target_of(moment.nodes));
-        fault
+        let seam = &seam_of(&moment.event);
+        fault = when(fault, AtSeam { side: aim.side, seam }, aim.nth, within);
+        if interrupts { fault } else { reached_by(fault, target_of(moment.nodes)) }
     }
 }
 

@@ -6,10 +6,11 @@
 use super::Composer;
 use super::aim::target_of;
 use crate::plan::episodes::elections::holder_of;
-use crate::plan::episodes::script::when;
+use crate::plan::episodes::script::AtSeam;
+use crate::plan::episodes::script::{reached_by, when};
 use crate::plan::spread::Spread;
 use crate::plan::survey::ProgramEvent;
-use crate::scenario::{AnyKind, Fault, SeamSide, SeamTrigger, Target};
+use crate::scenario::{ChaosKind, Fault, SeamTrigger, Target};
 use interregnum_core::{NodeSet, Span};
 
 #[derive(Clone, Copy)]
@@ -145,11 +146,11 @@ impl Composer<'_> {
             } else {
                 (cluster.servers.difference(contenders), self.name_of(own))
             };
-            let reset = self.fault_of(AnyKind::TcpReset, target_of(own));
+            let reset = self.fault_of(ChaosKind::TcpReset, target_of(own));
             let seam = SeamTrigger::send_to(&receiver);
             let nth = self.script.up_to(3);
-            let mut reset = when(reset, (SeamSide::After, &seam), nth, cluster.chaos_length);
-            reset.reached_by = Some(target_of(senders));
+            let reset = when(reset, AtSeam::after(&seam), nth, cluster.chaos_length);
+            let reset = reached_by(reset, target_of(senders));
             self.script.now = Span::ZERO;
             self.script.wait_within(cluster.chaos_length.mul_div_floor(2, 3));
             // It lasts until the packet has arrived, but not until the next attempt.

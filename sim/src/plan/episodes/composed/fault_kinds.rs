@@ -5,7 +5,7 @@ use super::aim::{Aim, Victim, target_of};
 use crate::plan::cluster_info::ClusterInfo;
 use crate::plan::episodes::script::{Script, one_way, only};
 use crate::plan::survey::ProgramEvent;
-use crate::scenario::{AnyKind, DiskOperation, Fault, NamedKind, Target};
+use crate::scenario::{ChaosKind, DiskOperation, Fault, FaultKind, Target};
 use interregnum_core::Span;
 
 /// The effect of a kind of fault on its victim.
@@ -24,38 +24,38 @@ pub(super) enum Impact {
 }
 
 /// The kinds that real programs get by default, with their weights.
-const USUAL_KINDS: [(AnyKind, Impact, u32); 12] = [
-    (AnyKind::Crash, Impact::Kill, 40),
-    (AnyKind::PowerLoss, Impact::Kill, 36),
-    (AnyKind::Pause, Impact::Pause, 24),
-    (AnyKind::Partition, Impact::Links, 18),
-    (AnyKind::TcpReset, Impact::Reset, 14),
-    (AnyKind::Loss, Impact::Links, 10),
-    (AnyKind::Clog, Impact::Links, 10),
-    (AnyKind::SlowDisk, Impact::Disk, 5),
-    (AnyKind::Delay, Impact::Links, 2),
-    (AnyKind::Hold, Impact::Links, 2),
-    (AnyKind::Slow, Impact::Other, 2),
-    (AnyKind::Duplication, Impact::Links, 1),
+const USUAL_KINDS: [(ChaosKind, Impact, u32); 12] = [
+    (ChaosKind::Crash, Impact::Kill, 40),
+    (ChaosKind::PowerLoss, Impact::Kill, 36),
+    (ChaosKind::Pause, Impact::Pause, 24),
+    (ChaosKind::Partition, Impact::Links, 18),
+    (ChaosKind::TcpReset, Impact::Reset, 14),
+    (ChaosKind::Loss, Impact::Links, 10),
+    (ChaosKind::Clog, Impact::Links, 10),
+    (ChaosKind::SlowDisk, Impact::Disk, 5),
+    (ChaosKind::Delay, Impact::Links, 2),
+    (ChaosKind::Hold, Impact::Links, 2),
+    (ChaosKind::Slow, Impact::Other, 2),
+    (ChaosKind::Duplication, Impact::Links, 1),
 ];
 
 /// The kinds that a test must ask for. Those of names and addresses last for a whole run, so they come from `services`.
-const FURTHER_KINDS: [(AnyKind, Impact, u32); 15] = [
-    (AnyKind::SignalTerm, Impact::Sigterm, 18),
-    (AnyKind::TornWrite, Impact::Kill, 10),
-    (AnyKind::DiskError, Impact::Disk, 12),
-    (AnyKind::FullDisk, Impact::Disk, 6),
-    (AnyKind::HungDisk, Impact::Disk, 7),
-    (AnyKind::DeadDisk, Impact::Disk, 2),
-    (AnyKind::ClockStep, Impact::Clock, 8),
-    (AnyKind::ClockRate, Impact::Clock, 1),
-    (AnyKind::NoDescriptors, Impact::Other, 2),
-    (AnyKind::Rot, Impact::Disk, 3),
-    (AnyKind::BadSector, Impact::Disk, 3),
-    (AnyKind::BlankDisk, Impact::Other, 3),
-    (AnyKind::LostWrite, Impact::Disk, 3),
-    (AnyKind::MisdirectedWrite, Impact::Disk, 3),
-    (AnyKind::StaleRead, Impact::Other, 3),
+const FURTHER_KINDS: [(ChaosKind, Impact, u32); 15] = [
+    (ChaosKind::SignalTerm, Impact::Sigterm, 18),
+    (ChaosKind::TornWrite, Impact::Kill, 10),
+    (ChaosKind::DiskError, Impact::Disk, 12),
+    (ChaosKind::FullDisk, Impact::Disk, 6),
+    (ChaosKind::HungDisk, Impact::Disk, 7),
+    (ChaosKind::DeadDisk, Impact::Disk, 2),
+    (ChaosKind::ClockStep, Impact::Clock, 8),
+    (ChaosKind::ClockRate, Impact::Clock, 1),
+    (ChaosKind::NoDescriptors, Impact::Other, 2),
+    (ChaosKind::Rot, Impact::Disk, 3),
+    (ChaosKind::BadSector, Impact::Disk, 3),
+    (ChaosKind::BlankDisk, Impact::Other, 3),
+    (ChaosKind::LostWrite, Impact::Disk, 3),
+    (ChaosKind::MisdirectedWrite, Impact::Disk, 3),
+    (ChaosKind::StaleRead, Impact::Other, 3),
 ];
 
 #[derive(Clone, Copy)]
@@ -71,7 +71,7 @@ pub(super) enum Length {
 }
 
 impl Impact {
-    pub(super) fn of(kind: AnyKind) -> Self {
+    pub(super) fn of(kind: ChaosKind) -> Self {
         let found = USUAL_KINDS.iter().chain(&FURTHER_KINDS).find(|(own, ..)| *own == kind);
         found.map_or(Self::Other, |(_, effect, _)| *effect)
     }
@@ -94,29 +94,17 @@ impl Impact {
     }
 }
 
-pub(super) fn kind_of(fault: &Fault) -> Option<AnyKind> {
-    match fault.named_kind() {
-        Some(kind) => Some(kind.into()),
-        None => fault.chaos_kind().map(AnyKind::from),
-    }
-}
-
-fn is_allowed(cluster: &ClusterInfo<'_>, kind: AnyKind) -> bool {
-    kind.basic().is_some_and(|kind| cluster.allows(kind))
-        || kind.named().is_some_and(|kind| cluster.allows_named(kind))
-}
-
-pub(super) fn further_kinds(cluster: &ClusterInfo<'_>) -> Vec<AnyKind> {
+pub(super) fn further_kinds(cluster: &ClusterInfo<'_>) -> Vec<ChaosKind> {
     let mut kinds = FURTHER_KINDS.map(|(kind, ..)| kind).to_vec();
-    kinds.retain(|kind| is_allowed(cluster, *kind));
+    kinds.retain(|kind| cluster.allows(*kind));
     kinds
 }
 
 /// Makes a quarter of the kinds rare. In half of the runs, one kind takes about half of all faults.
-pub(super) fn random_weights(script: &mut Script<'_>) -> Vec<(AnyKind, u32)> {
+pub(super) fn random_weights(script: &mut Script<'_>) -> Vec<(ChaosKind, u32)> {
     let mut weights = Vec::new();
     for &(kind, _, weight) in USUAL_KINDS.iter().chain(&FURTHER_KINDS) {
-        if is_allowed(script.cluster, kind) {
+        if script.cluster.allows(kind) {
             weights.push((kind, if script.percent(25) { weight } else { 10 * weight }));
         }
     }
@@ -134,9 +122,9 @@ impl Composer<'_> {
     pub(super) fn random_kind(
         &mut self,
         aim: &Aim,
-        wanted: Option<AnyKind>,
+        wanted: Option<ChaosKind>,
         is_long: bool,
-    ) -> Option<AnyKind> {
+    ) -> Option<ChaosKind> {
         if let Some(kind) = wanted {
             return (self.fitness(kind, aim, is_long) > 0).then_some(kind);
         }
@@ -148,7 +136,7 @@ impl Composer<'_> {
         aim: &Aim,
         is_wanted: fn(Impact) -> bool,
         is_long: bool,
-    ) -> Option<AnyKind> {
+    ) -> Option<ChaosKind> {
         let mut weights = Vec::new();
         for &(kind, weight) in &self.weights {
             if is_wanted(Impact::of(kind)) {
@@ -159,7 +147,7 @@ impl Composer<'_> {
     }
 
     /// Returns a factor for the weight of a kind. It is 4 if nothing speaks for or against the kind.
-    fn fitness(&self, kind: AnyKind, aim: &Aim, is_long: bool) -> u32 {
+    fn fitness(&self, kind: ChaosKind, aim: &Aim, is_long: bool) -> u32 {
         let cluster = self.script.cluster;
         let impact = Impact::of(kind);
         let hits_links = matches!(impact, Impact::Links | Impact::Reset);
@@ -178,7 +166,7 @@ impl Composer<'_> {
                 return if impact == Impact::Kill { factor } else { 0 };
             }
         }
-        if kind == AnyKind::BlankDisk {
+        if kind == ChaosKind::BlankDisk {
             let is_known = matches!(aim.victim, Victim::Reaching | Victim::AllCandidates);
             let may_be_lost = aim.candidates.difference(cluster.expendable_nodes).is_empty();
             return 4 * u32::from(is_known && may_be_lost);
@@ -204,7 +192,7 @@ impl Composer<'_> {
     }
 
     /// A brief stop destroys as much as a longer one. Most other faults matter only if a timeout ends during them.
-    pub(super) fn random_class(&mut self, kind: AnyKind) -> Length {
+    pub(super) fn random_class(&mut self, kind: ChaosKind) -> Length {
         use Length::{Brief, Short, Timeout};
         match Impact::of(kind) {
             Impact::Kill | Impact::Sigterm => {
@@ -240,53 +228,53 @@ impl Composer<'_> {
         length.max(Span::micros(1))
     }
 
-    pub(super) fn fault_of(&mut self, kind: AnyKind, target: Target) -> Fault {
+    pub(super) fn fault_of(&mut self, kind: ChaosKind, target: Target) -> Fault {
         let percent = self.script.one_of([30, 100, 100]);
         let extra = self.random_length(Length::Short);
-        #[expect(clippy::wildcard_enum_match_arm, reason = "all named kinds have one form")]
+        #[expect(clippy::wildcard_enum_match_arm, reason = "all special kinds have one form")]
         match kind {
-            AnyKind::Crash => Fault::crash(target),
-            AnyKind::PowerLoss => Fault::power_loss(target),
-            AnyKind::TornWrite => Fault::torn_write(target),
-            AnyKind::Pause => Fault::pause(target),
-            AnyKind::Partition if self.may_cut_from_peers() && self.script.percent(40) => {
+            ChaosKind::Crash => Fault::crash(target),
+            ChaosKind::PowerLoss => Fault::power_loss(target),
+            ChaosKind::TornWrite => Fault::torn_write(target),
+            ChaosKind::Pause => Fault::pause(target),
+            ChaosKind::Partition if self.may_cut_from_peers() && self.script.percent(40) => {
                 // The clients still reach a replica that has lost its peers.
                 only(Fault::loss(target, 100), None, Some(self.script.programs()))
             }
-            AnyKind::Partition => match self.script.up_to(5) {
+            ChaosKind::Partition => match self.script.up_to(5) {
                 1 => one_way(target, Target::All),
                 2 => one_way(Target::All, target),
                 _ => Fault::isolate(target),
             },
-            AnyKind::Loss => only(Fault::loss(target, percent), None, Some(self.random_peers())),
-            AnyKind::Clog => only(Fault::clog(target), None, Some(self.random_peers())),
-            AnyKind::Duplication => Fault::duplication(target, percent),
-            AnyKind::Delay => Fault::delay(target, extra),
-            AnyKind::Hold => Fault::hold(target, 30, extra),
-            AnyKind::Slow => Fault::slow(target, self.script.one_of([4, 20, 100])),
-            AnyKind::ClockRate => {
+            ChaosKind::Loss => only(Fault::loss(target, percent), None, Some(self.random_peers())),
+            ChaosKind::Clog => only(Fault::clog(target), None, Some(self.random_peers())),
+            ChaosKind::Duplication => Fault::duplication(target, percent),
+            ChaosKind::Delay => Fault::delay(target, extra),
+            ChaosKind::Hold => Fault::hold(target, 30, extra),
+            ChaosKind::Slow => Fault::slow(target, self.script.one_of([4, 20, 100])),
+            ChaosKind::ClockRate => {
                 let ppm = i32::try_from(self.script.cluster.tolerance.clock_rate_ppm).unwrap_or(0);
                 Fault::clock_rate(target, self.script.one_of([ppm, -ppm]))
             }
-            AnyKind::ClockStep => self.clock_step(target),
-            AnyKind::DiskError => self.disk_error(target, percent),
-            AnyKind::FullDisk if self.script.percent(50) => Fault::full_disk(target).once(),
-            AnyKind::FullDisk => Fault::full_disk(target),
-            AnyKind::SlowDisk => Fault::slow_disk(target, extra),
-            AnyKind::HungDisk => Fault::hung_disk(target),
-            AnyKind::DeadDisk => Fault::dead_disk(target),
-            AnyKind::BlankDisk => Fault::blank_disk(target),
-            AnyKind::Rot => Fault::rot(target, percent),
-            AnyKind::BadSector => Fault::bad_sector(target, percent),
-            AnyKind::LostWrite => Fault::lost_write(target, percent),
-            AnyKind::MisdirectedWrite => Fault::misdirected_write(target, percent),
-            AnyKind::StaleRead => Fault::stale_read(target, percent),
-            _ => kind.named().unwrap_or(NamedKind::TcpReset).on(target, 100),
+            ChaosKind::ClockStep => self.clock_step(target),
+            ChaosKind::DiskError => self.disk_error(target, percent),
+            ChaosKind::FullDisk if self.script.percent(50) => Fault::full_disk(target).once(),
+            ChaosKind::FullDisk => Fault::full_disk(target),
+            ChaosKind::SlowDisk => Fault::slow_disk(target, extra),
+            ChaosKind::HungDisk => Fault::hung_disk(target),
+            ChaosKind::DeadDisk => Fault::dead_disk(target),
+            ChaosKind::BlankDisk => Fault::blank_disk(target),
+            ChaosKind::Rot => Fault::rot(target, percent),
+            ChaosKind::BadSector => Fault::bad_sector(target, percent),
+            ChaosKind::LostWrite => Fault::lost_write(target, percent),
+            ChaosKind::MisdirectedWrite => Fault::misdirected_write(target, percent),
+            ChaosKind::StaleRead => Fault::stale_read(target, percent),
+            _ => Fault::special(kind, target, 100),
         }
     }
 
     fn may_cut_from_peers(&self) -> bool {
-        self.script.cluster.has_replicas() && is_allowed(self.script.cluster, AnyKind::Loss)
+        self.script.cluster.has_replicas() && self.script.cluster.allows(ChaosKind::Loss)
     }
 
     /// Returns the other end of the links that are cut: one server, the servers of one kind, or all nodes.
@@ -313,7 +301,7 @@ impl Composer<'_> {
     fn disk_error(&mut self, target: Target, percent: u32) -> Fault {
         use DiskOperation::{Read, Sync, Write};
         let mut fault = Fault::disk_error(target, percent);
-        if let Some(errors) = &mut fault.disk_error {
+        if let FaultKind::DiskError(errors) = &mut fault.kind {
             errors.only = Some(self.script.one_of([Write, Write, Sync, Sync, Sync, Read]));
         }
         if self.script.percent(60) { fault.once() } else { fault }

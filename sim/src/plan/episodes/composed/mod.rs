@@ -23,7 +23,7 @@ use crate::plan::cluster_info::ClusterInfo;
 use crate::plan::spread::Spread;
 use crate::plan::survey::Moment;
 use crate::plan::{FaultList, random_nodes};
-use crate::scenario::{AnyKind, Fault};
+use crate::scenario::{ChaosKind, Fault};
 use crate::system::NodeKind;
 use aim::Aim;
 use fault_kinds::Length;
@@ -59,7 +59,7 @@ pub(in crate::plan) struct Composer<'s> {
     /// If there are any, no fault hits another node.
     sole_victims: Option<NodeSet>,
     /// The weight of each kind of fault in this run.
-    weights: Vec<(AnyKind, u32)>,
+    weights: Vec<(ChaosKind, u32)>,
     /// The usual timeout of a request or of a connection. It sets the pace of the episodes.
     timeout: Span,
     mean_break: Span,
@@ -72,7 +72,7 @@ pub(in crate::plan) struct Composer<'s> {
 #[derive(Clone)]
 struct AimedFault {
     aim: Aim,
-    kind: AnyKind,
+    kind: ChaosKind,
     length: Span,
 }
 
@@ -187,7 +187,7 @@ impl<'s> Composer<'s> {
         let kinds = fault_kinds::further_kinds(cluster);
         let is_certain = count > 1 || kinds.len() <= MAX_CERTAIN_KINDS;
         for kind in kinds {
-            if planned.iter().any(|fault| fault_kinds::kind_of(fault) == Some(kind))
+            if planned.iter().any(|fault| fault.is(kind))
                 || (!is_certain && !self.script.percent(FURTHER_PERCENT))
             {
                 continue;
@@ -204,7 +204,7 @@ impl<'s> Composer<'s> {
     }
 
     /// Adds an episode that begins now. Returns the time for which it probably keeps the cluster busy.
-    fn add_episode(&mut self, wanted: Option<AnyKind>, is_long: bool) -> Span {
+    fn add_episode(&mut self, wanted: Option<ChaosKind>, is_long: bool) -> Span {
         let start = self.script.now;
         // A victim may be spared from the kind.
         for _ in 0..8 {

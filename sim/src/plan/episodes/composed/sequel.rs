@@ -4,9 +4,10 @@
 use super::aim::{Aim, Victim, target_of};
 use super::fault_kinds::{Impact, Length};
 use super::{AimedFault, Composer};
+use crate::plan::episodes::script::AtSeam;
 use crate::plan::episodes::script::when;
 use crate::plan::survey::{Moment, ProgramEvent};
-use crate::scenario::{AnyKind, SeamSide, SeamTrigger, Target};
+use crate::scenario::{ChaosKind, SeamSide, SeamTrigger, Target};
 use interregnum_core::Span;
 
 impl Composer<'_> {
@@ -116,7 +117,7 @@ impl Composer<'_> {
         let length = self.random_length(class);
         let id = self.name_latest_fault()?;
         let mut target = Target::Fault(id);
-        if first.kind == AnyKind::Partition {
+        if first.kind == ChaosKind::Partition {
             // The nodes of a partition may be those on the other side.
             if first.aim.victim != Victim::AllCandidates && first.aim.candidates.len() > 1 {
                 return None;
@@ -127,7 +128,8 @@ impl Composer<'_> {
             if Impact::of(first.kind).restarts() { SeamSide::After } else { SeamSide::Before };
         let fault = self.fault_of(kind, target);
         let whole_run = self.script.cluster.chaos_length;
-        self.script.add(when(fault, (side, &SeamTrigger::fault_ends(id)), 1, whole_run), length);
+        let seam = &SeamTrigger::fault_ends(id);
+        self.script.add(when(fault, AtSeam { side, seam }, 1, whole_run), length);
         Some(first.end() + length)
     }
 

@@ -2,7 +2,7 @@ use super::*;
 use crate::cluster::rng::RandomSource;
 use crate::plan::episodes::tests::cluster;
 use crate::plan::survey::{ProgramEvent, Survey};
-use crate::scenario::{ChaosKind, NamedKind, SeamTarget, Target};
+use crate::scenario::{ChaosKind, SeamTarget, Target};
 use crate::system::profile::Profile;
 
 const LENGTH: Span = Span::secs(20);
@@ -40,7 +40,7 @@ fn application<'s>(survey: &'s Survey, kinds: &[ChaosKind], length: Span) -> Clu
 fn runs(cluster: &ClusterInfo<'_>, count: u64) -> Vec<(FaultList, String)> {
     let mut runs = Vec::new();
     for seed in 0..count {
-        let mut composer = Composer::new(cluster, SeededRng::new(seed, RandomSource::COMPOSED));
+        let mut composer = Composer::new(cluster, SeededRng::new(seed, RandomSource::Composed));
         let (mut faults, description) = composer.fill_run(Spread::of(seed));
         faults.extend(composer.add_further_kinds(&faults));
         runs.push((faults, description));
@@ -67,11 +67,11 @@ fn a_rare_line_gets_about_as_many_faults_as_a_frequent_one() {
 #[test]
 fn in_some_runs_no_fault_hits_another_node_than_one() {
     let survey = survey();
-    let mut runs = runs(&application(&survey, ChaosKind::ALL, LENGTH), SEEDS);
+    let mut runs = runs(&application(&survey, ChaosKind::GENERAL, LENGTH), SEEDS);
     runs.retain(|(_, description)| description.ends_with("only on db-0"));
     assert!(runs.len() > 30);
     for (faults, _) in &runs {
-        let partitions = faults.iter().filter(|fault| fault.partition.is_some());
+        let partitions = faults.iter().filter(|fault| fault.is(ChaosKind::Partition));
         for id in partitions.filter_map(|fault| fault.dice) {
             assert!(!faults.iter().any(|it| it.targets().contains(&&Target::Fault(id))));
         }
@@ -90,17 +90,17 @@ fn in_some_runs_no_fault_hits_another_node_than_one() {
 
 #[test]
 fn each_further_kind_occurs_in_most_runs() {
-    use ChaosKind::{ClockRate, Crash, DeadDisk, Partition};
+    use ChaosKind::{ClockRate, Crash, DeadDisk, Partition, SignalTerm};
     let survey = survey();
     // A dead disk is left out if only the workers suffer, because they have no files.
     for (kinds, percent) in
-        [(&[Crash, Partition, ClockRate, DeadDisk][..], 70), (ChaosKind::ALL, 50)]
+        [(&[Crash, Partition, ClockRate, DeadDisk][..], 70), (ChaosKind::GENERAL, 50)]
     {
         let mut cluster = application(&survey, kinds, LENGTH);
-        cluster.requested_kinds = vec![NamedKind::SignalTerm];
+        cluster.requested_kinds = vec![SignalTerm];
         let runs = runs(&cluster, SEEDS);
-        for kind in [AnyKind::SignalTerm, AnyKind::ClockRate, AnyKind::DeadDisk] {
-            let is_of_kind = |fault: &Fault| fault_kinds::kind_of(fault) == Some(kind);
+        for kind in [SignalTerm, ClockRate, DeadDisk] {
+            let is_of_kind = |fault: &Fault| fault.is(kind);
             let with_kind =
                 runs.iter().filter(|(faults, _)| faults.iter().any(|it| is_of_kind(it)));
             let count = with_kind.count() as u64;
@@ -113,11 +113,11 @@ fn each_further_kind_occurs_in_most_runs() {
 fn only_allowed_kinds_are_drawn_and_no_node_gets_a_kind_that_spares_it() {
     let survey = survey();
     let mut cluster = application(&survey, &[ChaosKind::Crash, ChaosKind::Pause], LENGTH);
-    cluster.named_kinds[0].spared_from = vec![AnyKind::Crash];
+    cluster.named_kinds[0].spared_from = vec![ChaosKind::Crash];
     for fault in all_faults(&cluster) {
-        assert!(fault.crash.is_some() || fault.pause.is_some(), "{fault}");
+        assert!(fault.is(ChaosKind::Crash) || fault.is(ChaosKind::Pause), "{fault}");
         let plain = fault.without_file_target();
-        assert!(plain.crash.is_none_or(|crash| crash.target != 0.into()), "{fault}");
+        assert!(plain.is(ChaosKind::Pause) || plain.kind.target() != Some(&0.into()), "{fault}");
     }
 }
 
@@ -125,14 +125,14 @@ fn only_allowed_kinds_are_drawn_and_no_node_gets_a_kind_that_spares_it() {
 fn faults_are_valid_and_stay_few_in_a_run_of_any_length() {
     let survey = survey();
     for length in [Span::nanos(1), Span::millis(3), LENGTH, Span::secs(86_400)] {
-        let cluster = application(&survey, ChaosKind::ALL, length);
+        let cluster = application(&survey, ChaosKind::GENERAL, length);
         for (faults, _) in runs(&cluster, 10) {
             assert!(faults.len() < 2_000);
             for fault in faults {
                 assert!(fault.at.0 < length && fault.lasts.unwrap().0 > Span::ZERO, "{fault}");
                 let plain = fault.without_file_target();
                 let is_at_seam = plain.targets().into_iter().any(|it| SeamTarget::of(it).is_some());
-                assert!(!is_at_seam || fault.reached_by.is_some(), "{fault}");
+                assert!(!is_at_seam || fault.reached_by().is_some(), "{fault}");
             }
         }
     }

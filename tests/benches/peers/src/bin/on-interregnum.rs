@@ -25,7 +25,7 @@ fn main() {
             .random_faults([])
             .lasting(shortest)
             .eventually("done", shortest, |cluster| cluster.all(|is_done| **is_done))
-            .scenario(|own| {
+            .edit_scenario(move |own| {
                 let delay = &mut own.network.delay;
                 delay.min.0 = span(LATENCY);
                 delay.mean = delay.min;

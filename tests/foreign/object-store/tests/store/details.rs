@@ -114,6 +114,6 @@ fn a_listing_of_two_folders_skips_their_objects() {
         Ok::<_, Error>(())
     };
     with_store(main, "true")
-        .scenario(|it| it.network.delay.mean = it.network.delay.min)
+        .edit_scenario(move |it| it.network.delay.mean = it.network.delay.min)
         .assert_holds(0..1);
 }

@@ -180,7 +180,7 @@ fn each_fault_shows_the_caller_what_it_says() {
         let fault = store_fault(class, "user".into(), 100).lasting(Span::millis(2));
         with_store(main, expected)
             .faults([fault])
-            .scenario(|it| it.network.delay.mean = it.network.delay.min)
+            .edit_scenario(move |it| it.network.delay.mean = it.network.delay.min)
     };
     // The answer; whether it was slow and the object exists then; whether it exists in the end.
     with(faults::LOST_REQUEST, "Generic; (false, false); false").assert_holds(0..5);
@@ -215,7 +215,7 @@ fn a_late_copy_undoes_a_later_write() {
     let fault = store_fault(faults::LATE_COPY, "user".into(), 100).lasting(Span::millis(2));
     with_store(main, "b\"1\"")
         .faults([fault])
-        .scenario(|it| it.network.delay.mean = it.network.delay.min)
+        .edit_scenario(move |it| it.network.delay.mean = it.network.delay.min)
         .assert_holds(0..5);
 }
 

@@ -115,7 +115,7 @@ fn a_state_with_smaller_budgets_leads_to_no_new_fingerprint() {
 
 #[test]
 fn both_find_a_planted_bug() {
-    let mutant = MUTANTS.iter().find(|mutant| mutant.id == "paxos/minority-quorum");
+    let mutant = MUTANTS.iter().find(|bug| bug.id == "paxos/minority-quorum");
     let bounds = SearchBounds {
         timers: 2,
         timers_each: Some(1),

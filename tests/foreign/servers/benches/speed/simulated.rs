@@ -45,9 +45,9 @@ impl Runs {
     }
 
     fn of_test<M: Machine>(test: Simulation<M>) -> Self {
-        let mut scenario = None;
-        let test = test.needs_all_nodes().random_faults([]);
-        let system = register(test.scenario(|own| scenario = Some(own.clone())));
+            let test = test.needs_all_nodes().random_faults([]);
+        let system = register(test);
+        let scenario = system.description().assumptions.cloned();
         let prepared = system.prepare(&scenario.unwrap()).unwrap();
         let runs = Self { system, prepared };
         // The first run of a test does not count, because it is rehearsed.

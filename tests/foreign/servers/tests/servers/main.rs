@@ -29,8 +29,8 @@ fn rust_server(binary: impl Into<PathBuf>) -> Program {
 /// Returns the first failure. Unlike `failure_of`, it makes no reduction, which takes ten minutes with a slow
 /// server.
 fn first_violation<M: Machine>(test: Simulation<M>, mut seeds: Range<u64>) -> Violation {
-    let mut scenario = None;
-    let system = register(test.scenario(|own| scenario = Some(own.clone())));
+    let system = register(test);
+    let scenario = system.description().assumptions.cloned();
     let prepared = system.prepare(&scenario.unwrap()).unwrap();
     let violation = seeds.find_map(|seed| prepared.run(seed).violation);
     violation.expect("no seed has failed")

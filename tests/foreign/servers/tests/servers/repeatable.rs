@@ -25,8 +25,8 @@ fn fingerprints<M: Machine>(
     jobs: usize,
     allowed: &[Verdict],
 ) -> BTreeMap<u64, Fingerprint> {
-    let mut scenario = None;
-    let system = register(test.scenario(|own| scenario = Some(own.clone())));
+    let system = register(test);
+    let scenario = system.description().assumptions.cloned();
     let scenario = scenario.unwrap();
     let prepared = system.prepare(&scenario).unwrap();
     let run_share = |job| {

@@ -1,6 +1,0 @@
-//! The machine that this system simulates.
-
-use crate::planted_bugs::Planted;
-use interregnum_core::recovery::Recovery;
-
-pub(super) type Process = Recovery<Planted>;

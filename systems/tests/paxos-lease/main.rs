@@ -1,8 +1,0 @@
-//! Tests of PaxosLease in the simulator, and of its checks on scripted events.
-
-mod clocks;
-mod judge;
-mod moot;
-mod runs;
-mod shrink;
-mod terms;

@@ -1,8 +1,0 @@
-//! Tests of the register in the simulator.
-
-mod runs;
-// The library itself has no tests, so this file is compiled here with its own.
-#[path = "../../register/src/checks/timestamps.rs"]
-mod timestamps;
-
-use interregnum_register::properties;
