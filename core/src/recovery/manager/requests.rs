@@ -47,7 +47,7 @@ impl Manager {
     }
 
     /// Returns the node that is to pass on a request to the log's leader, or the leader itself. A leader that this node
-    /// hears may still not receive its messages, so every second request goes through another keeper.
+    /// hears may still not receive its messages, so every second request goes through another one of its watchers.
     pub(super) fn next_recipient<R: Rules>(
         &self,
         config: &Config<R>,
@@ -56,7 +56,11 @@ impl Manager {
         let keeper_count = config.settings().keepers;
         match self.leader {
             Some(leader) if failed_request_count.is_multiple_of(2) => leader,
-            Some(_) => NodeId(failed_request_count / 2 % keeper_count),
+            Some(leader) => {
+                let relays = NodeSet::first(keeper_count).union(self.watchers);
+                let turn = u32::from(failed_request_count / 2) % relays.len();
+                relays.iter().nth(turn as usize).unwrap_or(leader)
+            }
             None => NodeId(failed_request_count % keeper_count),
         }
     }

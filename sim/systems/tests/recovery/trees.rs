@@ -84,3 +84,17 @@ fn a_cut_edge_is_noticed_long_before_a_step_would_be_late() {
     });
     assert_eq!(held(&scenario_of("recovery", &fields), 1).counts["epochs"], 2);
 }
+
+#[test]
+fn the_root_reaches_the_only_keeper_through_another_node() {
+    let faults = json!([
+        { "at": "1s", "for": "1s", "crash": { "target": { "node": 0, "part": "proxy" } } },
+        { "at": "4s", "partition": { "from": { "node": 2 }, "to": { "node": 0 } } },
+    ]);
+    let fields = json!({
+        "cluster": { "nodes": 3 }, "settings": { "ranks": 2, "keepers": 1 }, "faults": faults, "duration": "12s",
+    });
+    let outcome = held(&scenario_of("recovery", &fields), 1);
+    let longest_wait = outcome.measures.unwrap().get("longest_wait").unwrap().value;
+    assert!(longest_wait < 6_000_000_000, "{longest_wait}");
+}

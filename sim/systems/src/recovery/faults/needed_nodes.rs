@@ -293,7 +293,11 @@ impl Needs {
             && match &self.ranks {
                 Some(epochs) => {
                     let [.., ran, current] = epochs;
-                    let working: NodeSet = ran.iter().chain(current).copied().collect();
+                    let mut working: NodeSet = ran.iter().chain(current).copied().collect();
+                    // A job that has not begun may do so on any node.
+                    if ran.is_empty() {
+                        working = self.usable;
+                    }
                     (!self.waits_for_all || working.is_subset(members))
                         && epochs
                             .iter()
