@@ -204,6 +204,8 @@ pub struct Simulation<M: Machine, F = RustTest> {
     pub(crate) slow_service: Option<(&'static Property, SlowLimit)>,
     /// The property and the time of [`Self::recovers_fully`].
     pub(crate) full_recovery: Option<(&'static Property, Span)>,
+    /// The roles of [`Self::works_beside_sick_nodes`].
+    pub(crate) roles_of_sick_nodes: Option<&'static [&'static str]>,
     pub(crate) is_refusal: ReplyTest<M>,
     pub(crate) is_uncertain: ReplyTest<M>,
     pub(crate) redirect: Redirect<M>,
@@ -335,6 +337,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
             client_timeout: None,
             slow_service: None,
             full_recovery: None,
+            roles_of_sick_nodes: None,
             is_refusal: |_| false,
             is_uncertain: |_| false,
             redirect: |_| None,
@@ -871,6 +874,27 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
             erase_check::<M>(Box::new(ClientsServed::with_updates(property, within, own.is_read)))
         }));
         self.declare(property)
+    }
+
+    /// Requires that sick nodes cost little more than dead ones. From one limit of [`Self::recovers_fully`] after a minority has
+    /// fallen sick, the cluster must serve at least half as many calls as it does if those nodes crash instead.
+    ///
+    /// A sick node that keeps one of the [roles](Self::role) in `kept_roles` all the time may cost more.
+    ///
+    /// # Panics
+    /// If the test has not yet called `recovers_fully`, or has not yet declared one of these roles.
+    #[track_caller]
+    pub fn works_beside_sick_nodes(mut self, kept_roles: &'static [&'static str]) -> Self {
+        assert!(
+            self.full_recovery.is_some(),
+            "call `recovers_fully` before `works_beside_sick_nodes`, because it states the limit"
+        );
+        for role in kept_roles {
+            let is_known = self.roles.iter().any(|(name, _)| name == role);
+            assert!(is_known, "declare the role `{role}` before `works_beside_sick_nodes`");
+        }
+        self.roles_of_sick_nodes = Some(kept_roles);
+        self
     }
 
     /// Adds a further check of the property with this id. It runs only if the test calls [`Self::recovers_fully`], and

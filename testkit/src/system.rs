@@ -97,7 +97,8 @@ impl<M: Machine, F: Frontend<M>> DynSystem<F::Settings, F::Load> for Simulation<
     fn recovers_fully(&self, _: &SetupOf<'_, M, F>) -> Option<FullRecovery> {
         let (_, within) = self.full_recovery?;
         let roles = &self.resolved().target_words[self.node_kinds.0.len()..];
-        Some(FullRecovery::within(within, roles).stated_by_test())
+        let recovery = FullRecovery::within(within, roles).stated_by_test();
+        Some(self.roles_of_sick_nodes.map_or(recovery, |it| recovery.working_beside_sick_nodes(it)))
     }
 
     fn is_known_failure(&self, failure: &Failure) -> bool {

@@ -11,7 +11,7 @@ use interregnum_sim::campaign::Seeds;
 use interregnum_sim::campaign::investigation::Examination;
 use interregnum_sim::check::Finding;
 use interregnum_sim::outcome::verdict::{Verdict, VerdictTally};
-use interregnum_sim::outcome::{FaultCount, Observed, Outcome, PropertyOutcome, as_hex};
+use interregnum_sim::outcome::{FaultCount, Focus, Observed, Outcome, PropertyOutcome, as_hex};
 use interregnum_sim::run::latency::Latency;
 use interregnum_sim::scenario::{ChaosKind, Scenario};
 use schemars::JsonSchema;
@@ -19,12 +19,14 @@ use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use sums::{add_counts, add_property};
+use sweep::{SweepCell, SweepTable};
 
 mod conditions;
 mod limits;
 mod part_seeds;
 mod stories;
 mod sums;
+pub(crate) mod sweep;
 
 pub(crate) use conditions::Conditions;
 pub(crate) use limits::MeasureLimit;
@@ -131,6 +133,9 @@ pub struct ScenarioSummary {
     /// For each kind of fault, the ids of the properties that were exercised in a run in which it had an effect.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     exercised_under: BTreeMap<String, BTreeSet<String>>,
+    /// The runs with each single lasting fault, if the seeds of the scenario go through those.
+    #[serde(default, skip_serializing_if = "SweepTable::is_empty")]
+    pub(crate) sweep: SweepTable,
 }
 
 /// The results of one property in all runs.
@@ -213,6 +218,7 @@ impl ScenarioSummary {
             story: None,
             conditions: None,
             exercised_under: BTreeMap::new(),
+            sweep: SweepTable::default(),
         }
     }
 
@@ -439,6 +445,9 @@ impl ScenarioSummary {
                 }
             }
         }
+        if let Some(Focus::Single { fault, had_effect }) = &outcome.focus {
+            self.sweep.add(&fault.fault, &fault.target, SweepCell(1, (*had_effect).into()));
+        }
         add_counts(&mut self.counts, &outcome.counts);
         self.caveats.add(outcome);
     }
@@ -471,6 +480,7 @@ impl ScenarioSummary {
             self.exercised_under.entry(kind.clone()).or_default().extend(ids.iter().cloned());
         }
         self.caveats.merge(&other.caveats);
+        self.sweep.merge(&other.sweep);
         for property in &other.properties {
             add_property(&mut self.properties, property.clone());
         }

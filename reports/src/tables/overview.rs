@@ -132,10 +132,11 @@ impl Overview {
                 .with_notes(fixed.chain(further).chain(closing));
         let (example, inconclusive) = inconclusive_runs(results.summaries);
         let last_new = course.describe().map(Text::from);
-        overview
-            .systems
-            .notes
-            .extend([self_test(campaign), example, last_new].into_iter().flatten());
+        overview.systems.notes.extend(
+            [self_test(campaign), sweep_note(results.summaries), example, last_new]
+                .into_iter()
+                .flatten(),
+        );
         let proofs = campaign.describe_planted_bugs().map(Text::from);
         overview
             .details
@@ -241,6 +242,24 @@ fn describe_fixed(folder: &str) -> Text {
         "Fixed: {folder} no longer fails. Each campaign retries it until you remove that folder."
     );
     Text::toned(Tone::Good, text)
+}
+
+/// Says how many of the single lasting faults of all scenarios the runs have had.
+fn sweep_note(summaries: &[ScenarioSummary]) -> Option<Text> {
+    let (mut swept, mut all) = (0, 0);
+    for summary in summaries {
+        let (own_swept, own_all) = summary.sweep.progress();
+        swept += own_swept;
+        all += own_all;
+    }
+    let faults = format_count(all, "single lasting fault");
+    let note = if swept == all {
+        Text::toned(Tone::Good, format!("Sweep: these runs have had all {faults}"))
+    } else {
+        let swept = format_number(swept);
+        Text::toned(Tone::Untested, format!("Sweep: these runs have had {swept} of {faults}"))
+    };
+    (all > 0).then_some(note)
 }
 
 /// Names the planted bugs that the campaign has found. A system without one is among the doubts.

@@ -377,6 +377,18 @@ pub struct CalmPhase {
     /// work.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hub: Option<u8>,
+    /// The longest time by which the calm phase begins late. It waits while enough nodes are healthy, and yet the cluster does
+    /// less than half of the work that it did before its faults, or owes some progress. By default it does not wait.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub waits_up_to: Option<Duration>,
+}
+
+impl CalmPhase {
+    /// Returns the same times, and leaves the choice of the healed nodes to the seed.
+    #[must_use]
+    pub fn without_nodes(&self) -> Self {
+        Self { healed: None, hub: None, ..*self }
+    }
 }
 
 /// The result that a run must have to pass.

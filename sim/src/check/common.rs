@@ -26,6 +26,14 @@ pub static LIMIT: Property = Property::liveness(
     "no measure or count is beyond its limit in `expect`",
 );
 
+/// Sick nodes cost little more than dead ones. Only a run with lasting faults at a minority judges this, if its system promises it.
+pub static SICK_NODES: Property = Property::liveness(
+    "sick nodes",
+    "a sick minority costs little more than a dead one",
+    "from one limit after a minority has fallen sick, the cluster does at least half the work that it does if those nodes \
+     crash instead, unless one of them keeps a role that it may keep",
+);
+
 /// A run depends only on its scenario and seed.
 pub static REPEATABLE: Property = Property::invariant(
     "repeatable",

@@ -68,7 +68,7 @@ pub enum RandomSource {
     DeafLeader,
     /// The choice whether faults follow the pace of a failover.
     Pace,
-    /// The period with lasting sickness.
+    /// The lasting faults of a sweep.
     Sickness,
     /// The period with outages.
     Outages,
@@ -80,6 +80,8 @@ pub enum RandomSource {
     Arrivals,
     /// The choice whether a seed tests the load.
     Load,
+    /// The choice whether a seed takes extremes together.
+    Extremes,
     /// The times at which the listed fault with this index repeats.
     Repetitions(u32),
 }
@@ -123,6 +125,7 @@ impl RandomSource {
             Self::LateMessages => (2, 241),
             Self::Arrivals => (2, 240),
             Self::Load => (2, 239),
+            Self::Extremes => (2, 238),
             Self::Connections => (5, 0xffff_ffff_ffff),
             Self::Repetitions(index) => (3, (u32::MAX / 2 + index) as u64),
         };

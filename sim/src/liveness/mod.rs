@@ -315,6 +315,12 @@ impl<'r, M: Machine> Liveness<'r, M> {
         self.service.is_running() || self.promises.iter().any(|(_, watch)| watch.is_running())
     }
 
+    /// Returns true if some progress has been due for this time.
+    pub(crate) fn has_waited(&self, time: Span, now: TrueTime) -> bool {
+        let mut all = self.promises.iter().map(|(_, watch)| watch).chain([&self.service]);
+        all.any(|watch| watch.waited(now) >= Some(time))
+    }
+
     /// Returns true if some wait has used half of its limit.
     pub(crate) fn has_long_wait(&self, now: TrueTime) -> bool {
         self.service.is_long(self.guarantee.bound, now)
@@ -359,7 +365,7 @@ impl<'r, M: Machine> Liveness<'r, M> {
     }
 
     #[inline]
-    fn can_serve(&mut self, view: View<'_, M>) -> bool {
+    pub(crate) fn can_serve(&mut self, view: View<'_, M>) -> bool {
         let can_serve = self.health.can_serve(view);
         if !can_serve {
             self.unserved.end_wait(self.health.quorum_changed_at);

@@ -31,7 +31,7 @@ pub(super) struct Job {
     last_step_at: TrueTime,
     /// True if the present step follows a rollback.
     is_recovering: bool,
-    kept_step_count: u64,
+    pub(super) kept_step_count: u64,
     work_of_last_step: Span,
     lost_step_count: u64,
     rollback_count: u64,

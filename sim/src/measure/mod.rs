@@ -133,6 +133,16 @@ impl Accumulator {
         self.job.own
     }
 
+    /// Returns `None` if the system runs no job.
+    pub(crate) fn kept_steps(&self) -> Option<u64> {
+        self.job.exists.then_some(self.job.kept_step_count)
+    }
+
+    /// Returns the time at which the start was over.
+    pub(crate) fn began_at(&self) -> TrueTime {
+        self.window.span().start
+    }
+
     /// Confirms the winners of roles that need not prove themselves by a result. The clients of a job always wait.
     #[inline]
     fn confirm_idle_winners(&mut self, now: TrueTime) {

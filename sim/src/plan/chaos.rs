@@ -12,13 +12,18 @@ use super::period::Periods;
 use super::spread::Spread;
 use super::stopped_nodes::tolerated_stops;
 use super::style::Style;
+use super::sweep::{Sweep, SweptRun};
 use super::{
     FaultList, commands, deaf_leader, episodes, hung_disks, spared_clients, time_until_calm,
 };
 use crate::cluster::rng::{RandomSource, SeededRng};
-use crate::scenario::{Chaos, ChaosKind, ChaosLimits, Duration, MemberChange, Ratio, SeamTrigger};
+use crate::outcome::Focus;
+use crate::scenario::{
+    Chaos, ChaosKind, ChaosLimits, Duration, Fault, MemberChange, Ratio, Scenario, SeamTrigger,
+};
 use crate::system::configured::ConfiguredSystem;
 use crate::system::plan_odds as odds;
+use crate::system::plan_odds::is_extreme_seed;
 use interregnum_core::Span;
 
 /// The random faults of a run.
@@ -30,8 +35,12 @@ pub(super) struct RandomFaults {
     pub(super) options: Vec<(String, String)>,
     /// The kinds of faults that exceed what the system claims to survive.
     pub(super) untolerated_kinds: Vec<ChaosKind>,
-    /// The time by which periods make the run longer, if it has any.
-    pub(super) added_time: Option<Span>,
+    /// The time before the calm phase, if the run has a period or lasting faults.
+    pub(super) calm_at: Option<Span>,
+    pub(super) calm_waits_up_to: Option<Span>,
+    pub(super) focus: Option<Focus>,
+    /// True if each message takes the shortest time.
+    pub(super) has_fastest_network: bool,
     pub(super) changes: Vec<MemberChange>,
 }
 
@@ -45,6 +54,11 @@ pub(super) fn random_faults(
     cluster: &ClusterInfo<'_>,
     seed: u64,
 ) -> RandomFaults {
+    if let Some(swept) = Sweep::of(system, cluster).run_of(seed, cluster, system.calm_bound()) {
+        let mut generated = RandomFaults::of_sweep(swept, system.scenario());
+        generated.limit_stopped_nodes(chaos, cluster);
+        return generated;
+    }
     let mut plan_rng = SeededRng::new(seed, RandomSource::Plan);
     let mut generated = RandomFaults::default();
     if chaos.limits == ChaosLimits::Tolerated
@@ -106,6 +120,9 @@ pub(super) fn random_faults(
     if cluster.random_changes > 0 {
         generated.add_changes(chaos, cluster, plan_rng);
     }
+    if cluster.odds.has_general_episodes && is_extreme_seed(seed) {
+        generated.add_extremes(cluster, seed);
+    }
     // A special kind counts as the general one with which it was drawn, unless it was requested.
     let ordinary = generated.faults.iter().filter(|fault| !cluster.is_requested(fault));
     let kinds = ordinary.filter_map(|fault| fault.chaos_kind());
@@ -122,11 +139,14 @@ pub(super) fn random_faults(
     }
     generated.faults.sort_by_key(|fault| fault.at);
     let may_end_faults = generated.changes.is_empty() && generated.untolerated_kinds.is_empty();
-    generated.add_periods(&Periods { system, chaos, cluster, seed, may_end_faults });
-    if generated.added_time.is_none() && generated.changes.is_empty() {
+    generated.add_periods(&Periods { system, cluster, seed, may_end_faults });
+    if generated.calm_at.is_none() && generated.changes.is_empty() {
         let rng = SeededRng::new(seed, RandomSource::DeafLeader);
         let calm_at = time_until_calm(system.scenario());
-        generated.faults.extend(deaf_leader::random_fault(cluster, calm_at, rng));
+        if let Some(fault) = deaf_leader::random_fault(cluster, calm_at, rng) {
+            generated.faults.push(fault);
+            generated.options.push(("deaf leader".to_owned(), "in the calm phase".to_owned()));
+        }
     }
     generated.limit_stopped_nodes(chaos, cluster);
     generated.list_special_kinds(cluster);
@@ -175,6 +195,43 @@ fn choose_kinds(cluster: &ClusterInfo<'_>, is_dense: bool, rng: &mut SeededRng) 
 }
 
 impl RandomFaults {
+    fn of_sweep(swept: SweptRun, scenario: &Scenario) -> Self {
+        let SweptRun { single, description, faults, changes, mut calm_at, longest_wait } = swept;
+        let is_timed = scenario.fault_count() > 0 || !scenario.node_settings.is_empty();
+        if is_timed || scenario.duration.is_some() {
+            calm_at = calm_at.max(time_until_calm(scenario));
+        }
+        Self {
+            faults,
+            changes,
+            options: vec![("lasting faults".to_owned(), description)],
+            calm_at: Some(calm_at),
+            calm_waits_up_to: (longest_wait > Span::ZERO).then_some(longest_wait),
+            focus: Some(
+                single.map_or(Focus::Pair, |it| Focus::Single { fault: it, had_effect: false }),
+            ),
+            ..Self::default()
+        }
+    }
+
+    /// The delay of a message hides a margin that a lease lacks, unless the clocks differ by more in the same time.
+    fn add_extremes(&mut self, cluster: &ClusterInfo<'_>, seed: u64) {
+        let mut rng = SeededRng::new(seed, RandomSource::WarmUp);
+        let ppm = i32::try_from(cluster.tolerance.clock_rate_ppm).unwrap_or(0);
+        let mut extremes = "the fastest network".to_owned();
+        self.has_fastest_network = true;
+        if cluster.allows(ChaosKind::ClockRate) && ppm > 0 {
+            self.faults.retain(|fault| !fault.is(ChaosKind::ClockRate));
+            for node in 0..cluster.member_count {
+                let own_ppm = if rng.word().is_multiple_of(2) { ppm } else { -ppm };
+                let fault = Fault::clock_rate(node.into(), own_ppm).lasting(cluster.chaos_length);
+                self.faults.push(Box::new(fault));
+            }
+            extremes += ", and the worst clocks";
+        }
+        self.options.push(("extremes".to_owned(), extremes));
+    }
+
     /// Adds independent faults, written episodes, or both.
     fn add_written_faults(
         &mut self,
@@ -321,7 +378,7 @@ impl RandomFaults {
             self.options.push(period.option());
             end = period.end_of_faults(end);
             period.insert_into(&mut self.faults);
-            self.added_time = Some(end - usual_end);
+            self.calm_at = Some(time_until_calm(periods.system.scenario()) + (end - usual_end));
         }
     }
 

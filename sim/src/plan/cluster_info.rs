@@ -2,10 +2,12 @@
 
 use super::damage_budget::DamageBudget;
 use crate::cluster::rng::SeededRng;
+use crate::measure::limits::is_on_measure;
+use crate::measure::table::Definition;
 use crate::plan::survey::{ProgramEvent, Survey};
 use crate::scenario::{
-    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Fault, Members, MessageFilter, Mistake,
-    START_SEAM, SeamTrigger, Target, seams_with,
+    Bound, Chaos, ChaosKind, ChaosLimits, ChaosSettings, Fault, Limit, Members, MessageFilter,
+    Mistake, START_SEAM, Scenario, SeamTrigger, Target, seams_with,
 };
 use crate::system::configured::ConfiguredSystem;
 use crate::system::plan_odds::PlanOdds;
@@ -65,12 +67,12 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) tolerance: Tolerance,
     /// The nodes that may permanently lose their disks.
     pub(super) expendable_nodes: NodeSet,
+    /// True if some seeds get faults that last for longer than a recovery may take.
+    pub(super) has_lasting_faults: bool,
     /// True if some seeds get a period in which the faults hold still, or a quiet one.
     pub(super) has_periods: bool,
-    /// True if some seeds get a period with constant slowness.
+    /// True if some seeds get a period with constant slowness or with outages.
     pub(super) may_be_slow: bool,
-    /// True if some seeds get a period with lasting sickness or with outages.
-    pub(super) may_be_sick: bool,
     /// The number of changes of members to choose.
     pub(super) random_changes: u8,
 }
@@ -105,9 +107,8 @@ impl<'s> ClusterInfo<'s> {
         let asks_for_periods = system.recovers_fully().is_some_and(|it| it.is_stated);
         let has_periods =
             can_insert && (chaos.settings == ChaosSettings::Drawn || asks_for_periods);
-        // A user's test promises service under slowness only if it asks for these periods, so it needs no drawn settings.
-        let may_be_slow = chaos.limits == ChaosLimits::Tolerated
-            && (has_periods || can_insert && system.service().is_none());
+        // The author of a limit on times has not foreseen faults that last.
+        let may_last = chaos.limits == ChaosLimits::Tolerated && !limits_measures(scenario);
         let kinds = system.description().node_kinds;
         let classes = system.classes();
         let (service_faults, mut default_kinds) =
@@ -208,9 +209,9 @@ impl<'s> ClusterInfo<'s> {
             seams: seams_with(system.description().seams).into_iter().filter(is_frequent).collect(),
             tolerance,
             expendable_nodes,
+            has_lasting_faults: may_last && odds.has_general_episodes,
             has_periods,
-            may_be_slow,
-            may_be_sick: may_be_slow && odds.has_general_episodes,
+            may_be_slow: may_last && can_insert,
             random_changes: members.random,
             named_kinds: kinds.to_vec(),
         }
@@ -294,6 +295,15 @@ impl<'s> ClusterInfo<'s> {
     pub(super) fn is_requested(&self, fault: &Fault) -> bool {
         fault.chaos_kind().is_some_and(|kind| self.requested_kinds.contains(&kind))
     }
+}
+
+/// Returns true if a scenario limits a measure, such as the longest outage.
+pub(crate) fn limits_measures(scenario: &Scenario) -> bool {
+    let is_of_measure = |limit: Limit<'_>| {
+        is_on_measure(limit)
+            || limit.bound == Bound::AtMost && Definition::of_count(limit.name).is_some()
+    };
+    scenario.expect.unserved.is_some() || scenario.expect.limits().into_iter().any(is_of_measure)
 }
 
 /// Returns a warning for each kind in `chaos.kinds` that no seed can put to use.

@@ -4,6 +4,7 @@
 //! | module | content |
 //! | --- | --- |
 //! | `survey` | what a trial has shown about the nodes |
+//! | `sweep` | lets some seeds go through all single lasting faults |
 //! | `chaos` | joins the faults of all sources |
 //! | `style`, `spread` | choose the main source of a run, and let consecutive seeds of real servers differ |
 //! | `cluster_info` | the facts about the cluster and the system that limit the choice |
@@ -17,7 +18,7 @@
 //! | `stopped_nodes`, `damage_budget` | limit faults and damage to those that the system claims to survive |
 //! | `spared_clients` | keeps the faults of most seeds from stopping client programs |
 //! | `imitated_clients` | the clients of state machines that stand in for real servers |
-//! | `period` | long periods with lasting sickness, outages, slowness or no fault, in which liveness can be judged |
+//! | `period` | long periods with outages, slowness or no fault, in which liveness can be judged |
 //!
 //! Random faults have the same form as faults in a scenario file, so [`Plan::explicit`] can write the plan as a
 //! scenario that gives the same run.
@@ -39,18 +40,21 @@ mod spread;
 mod stopped_nodes;
 mod style;
 pub(crate) mod survey;
+mod sweep;
 
-pub(crate) use cluster_info::unusable_kinds;
+pub(crate) use cluster_info::{limits_measures, unusable_kinds};
 pub(crate) use repetitions::single_nodes;
+pub(crate) use sweep::SWEPT_FAULT;
 
 use crate::check::{Property, PropertyKind};
 use crate::cluster::clock::{Clock, ClockChange, EPOCH, TrueTime};
 use crate::cluster::rng::{RandomSource, SeededRng};
+use crate::outcome::{Focus, SingleFault};
 use crate::plan::survey::Survey;
 use crate::scenario::Spread;
 use crate::scenario::{
-    Chaos, ChaosKind, ChaosLimits, Clocks, Duration, Expectation, ExpectedResult, Fault, FaultKind,
-    MemberChange, Members, Network, Partition, Ratio, Scenario, Target,
+    Chaos, ChaosKind, ChaosLimits, Clocks, Delay, Duration, Expectation, ExpectedResult, Fault,
+    FaultKind, MemberChange, Members, Network, Partition, Ratio, Scenario, Target,
 };
 use crate::system::configured::ConfiguredSystem;
 use crate::system::{Chunk, NodeKind};
@@ -61,6 +65,7 @@ use imitated_clients::imitate_clients;
 use interregnum_core::{LocalTime, NodeId, NodeSet, Span};
 use kind_options::damages_records;
 use std::sync::Arc;
+use sweep::Sweep;
 
 /// The shortest time before the calm phase, if the scenario gives no duration.
 const MIN_DURATION: Span = Span::secs(5);
@@ -86,6 +91,9 @@ pub(crate) struct Plan {
     pub(crate) starts_at: Option<TrueTime>,
     /// The time at which the calm phase begins.
     pub(crate) calm_at: TrueTime,
+    /// The time by which it may begin later, if the cluster does badly beside its faults.
+    pub(crate) calm_waits_up_to: Option<Span>,
+    pub(crate) focus: Option<Focus>,
     /// For each node, the initial rate of its clocks in parts per million, and its initial clocks.
     pub(crate) clocks: Vec<(i32, Clock)>,
     /// The properties of the network without faults.
@@ -203,7 +211,10 @@ impl Plan {
             faults: random_faults,
             options,
             mut untolerated_kinds,
-            added_time,
+            calm_at,
+            calm_waits_up_to,
+            focus,
+            has_fastest_network,
             changes: _,
         } = generated;
         let scenario = system.scenario();
@@ -238,19 +249,25 @@ impl Plan {
         let clocks = NodeId::first(node_count)
             .map(|node| random_clock(&scenario.clocks, node, seed))
             .collect();
-        let fault_length = time_until_calm(scenario) + added_time.unwrap_or(Span::ZERO);
-        let calm_at = TrueTime::ZERO.after(fault_length);
         let mut network = scenario.network.clone();
-        if added_time.is_some() {
-            // Random message loss would be a change, so it is off in runs with a period.
+        if calm_at.is_some() {
+            // Random message loss would be a change, so it is off while faults must hold still.
             network.loss = Ratio::default();
             network.duplicate = Ratio::default();
+        }
+        if has_fastest_network && network.delay_table().is_none() {
+            // Without any delay, two nodes could answer each other for ever at one moment.
+            let Delay { min, mean, .. } = network.delay;
+            let shortest = Duration(min.0.max(mean.0.mul_div_ceil(1, 20)));
+            network.delay = Delay { min, mean: shortest, max: Some(shortest) };
         }
         let random_choices = options;
         Self {
             faults,
             starts_at: None,
-            calm_at,
+            calm_at: TrueTime::ZERO.after(calm_at.unwrap_or_else(|| time_until_calm(scenario))),
+            calm_waits_up_to: calm_waits_up_to.or(scenario.calm.waits_up_to.map(|time| time.0)),
+            focus,
             clocks,
             network,
             random_choices,
@@ -348,6 +365,7 @@ impl Plan {
             beyond: self.untolerated_kinds.clone(),
             ..scenario.clone()
         };
+        explicit.calm.waits_up_to = self.calm_waits_up_to.map(Duration);
         explicit.set_rare_paths(scenario.rare_paths());
         explicit.edit_members(|members| {
             members.changes = changes.collect();
@@ -407,6 +425,27 @@ impl PlannedFault {
     fn begins_before(&self, calm_at: TrueTime) -> bool {
         TrueTime::ZERO.after(self.fault.at.0) < calm_at
     }
+}
+
+/// Returns `None` for a scenario without random faults.
+fn sweep_of(system: &dyn ConfiguredSystem) -> Option<Sweep> {
+    let scenario = system.scenario();
+    // The list depends on none of the numbers and budgets that are left out here.
+    let node_count = scenario.cluster.nodes;
+    let budget = DamageBudget::random(node_count, 0, 0);
+    let chaos = scenario.chaos.as_ref()?;
+    let cluster =
+        ClusterInfo::new(system, chaos, node_count, 0, system.common_tolerance(), &budget);
+    Some(Sweep::of(system, &cluster))
+}
+
+pub(crate) fn single_faults(system: &dyn ConfiguredSystem) -> Vec<SingleFault> {
+    sweep_of(system).map(|sweep| sweep.single_faults()).unwrap_or_default()
+}
+
+/// Returns true if the seed gets lasting faults in place of all others.
+pub(crate) fn is_swept(system: &dyn ConfiguredSystem, seed: u64) -> bool {
+    sweep_of(system).is_some_and(|sweep| sweep.has_seed(seed))
 }
 
 fn to_u32(index: usize) -> u32 {

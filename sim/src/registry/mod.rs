@@ -218,6 +218,11 @@ pub trait PreparedScenario: Send + Sync {
         None
     }
 
+    /// Returns the lasting faults that the seeds of this scenario go through. The targets of one fault follow each other.
+    fn single_faults(&self) -> Vec<crate::outcome::SingleFault> {
+        Vec::new()
+    }
+
     /// Gives state machines ordered links and the random faults of real servers, so that a benchmark can measure those. Returns
     /// false if the scenario has no random faults, or if a trial shows no failover.
     #[doc(hidden)]

@@ -4,7 +4,7 @@ use crate::check::PlantedBug;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::explore::cluster::{SearchFunctions, SearchOptions, SearchReport};
-use crate::outcome::{Focus, Outcome};
+use crate::outcome::{Focus, Outcome, SingleFault};
 use crate::plan;
 use crate::plan::survey::Survey;
 use crate::record::trace::Recorder;
@@ -24,6 +24,7 @@ use crate::system::arrivals::rate_of;
 use crate::system::configured::{ConfiguredSystem as _, WithSetup};
 use crate::system::encoding::Encoding;
 use crate::system::extra_setting::ExtraSetting;
+use crate::system::plan_odds::is_extreme_seed;
 use crate::system::staging::{StagedDeployment, stage};
 use crate::system::workload::{ClientAction, RunningWorkload, Workload};
 use crate::system::{RandomSettings, RunTotals, Setup, System, Tolerance, Tuning, id_of};
@@ -273,6 +274,7 @@ impl<S: System> SystemScenario<S> {
         for _ in 0..MAX_ATTEMPTS {
             let mut random_settings = RandomSettings::new(&self.scenario, rng);
             random_settings.tests_load = focus == Some(Focus::Load);
+            random_settings.takes_extremes = is_extreme_seed(seed);
             self.system.vary(&mut random_settings);
             if let Some(prepared) = self.prepare_other(&random_settings.scenario) {
                 return Some(DrawnScenario { prepared, chosen: random_settings.chosen, focus });
@@ -522,6 +524,10 @@ impl<S: System> PreparedScenario for SystemScenario<S> {
 
     fn tolerance(&self) -> Option<Tolerance> {
         Some(WithSetup::new(&*self.system, &self.setup()).common_tolerance())
+    }
+
+    fn single_faults(&self) -> Vec<SingleFault> {
+        plan::single_faults(&WithSetup::new(&*self.system, &self.setup()))
     }
 
     fn imitate_real_servers(&mut self) -> bool {

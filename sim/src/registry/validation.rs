@@ -1,7 +1,7 @@
 //! Checks the parts of a scenario that depend on its system: the system itself, properties, counts and planted bugs.
 
 use crate::check::assertions::ALWAYS;
-use crate::check::common::{LIMIT, PANIC, SCRIPT};
+use crate::check::common::{LIMIT, PANIC, SCRIPT, SICK_NODES};
 use crate::check::planted_bugs::DEVIATIONS;
 use crate::check::{Property, PropertyKind};
 use crate::cluster::rare_paths::RARE_PATH_PREFIX;
@@ -466,7 +466,7 @@ fn check_expected_property(checker: &mut ScenarioChecker<'_>, properties: &[Prop
         ExpectedResult::Violated | ExpectedResult::InconsistentEvidence => PropertyKind::Invariant,
         ExpectedResult::Stalled => PropertyKind::Liveness,
     };
-    let known = || properties.iter().chain([&PANIC, &SCRIPT, &LIMIT]);
+    let known = || properties.iter().chain([&PANIC, &SCRIPT, &LIMIT, &SICK_NODES]);
     match known().find(|property| property.id == id) {
         Some(property) if property.kind == expected_kind => {}
         Some(_) => {

@@ -20,7 +20,7 @@ use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::cluster::{DelaySelector, Scheduler as _};
 use crate::plan::{PlannedFault, random_nodes};
 use crate::run::timeline::ScheduledEvent;
-use crate::scenario::{CalmPhase, ChaosKind, FaultKind, Ratio};
+use crate::scenario::{CalmPhase, ChaosKind, Duration, FaultKind, Ratio};
 use crate::system::{NodeKind, SufficientSets, System};
 use interregnum_core::{NodeId, NodeSet, Span};
 use std::collections::BTreeSet;
@@ -83,9 +83,15 @@ impl<S: System> Run<'_, S> {
             return self.postpone(ScheduledEvent::Calm);
         }
         self.follow_members();
+        if let Some(later) = self.time_to_cope() {
+            self.let_faults_last_until(later);
+            return self.timeline.schedule(later, ScheduledEvent::Calm);
+        }
         let now = self.timeline.time();
         if self.is_under_load() {
             self.judge_carried_load();
+        } else {
+            self.judge_sick_nodes();
         }
         self.measure_load();
         self.calm_since = Some(now);
@@ -168,6 +174,7 @@ impl<S: System> Run<'_, S> {
             within: *within,
             healed: Some(healed.iter().map(|node| node.0).collect()),
             hub: hub.map(|hub| hub.0),
+            waits_up_to: self.plan.calm_waits_up_to.map(Duration),
         });
     }
 

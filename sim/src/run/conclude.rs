@@ -9,9 +9,9 @@ use super::faults::targets::ResolvedTarget;
 use super::known_failures::{KnownFailures, describe_known};
 use super::observers::Observations;
 use super::queue_watch::{QueueWatch, traffic_table};
+use super::sick_nodes::WORK_WHILE_SICK;
 use super::view::RunView;
-use crate::check::common::LIMIT;
-use crate::check::common::SCRIPT;
+use crate::check::common::{LIMIT, SCRIPT, SICK_NODES};
 use crate::check::planted_bugs::DEVIATIONS;
 use crate::check::{Check, Failure, PropertyCounts, finding};
 use crate::check::{Finding, Highlight, Property, PropertyKind, Remark};
@@ -23,9 +23,9 @@ use crate::measure::table::{Definition, LONGEST_OUTAGE, LONGEST_WAIT};
 use crate::measure::{Accumulator, Measured};
 use crate::outcome::verdict::{CLIENT_WAIT, CLIENTS, CLIENTS_NEVER_SERVED, may_exceed_claims};
 use crate::outcome::verdict::{broken_limit, expects_broken_limit};
-use crate::outcome::{Caveat, Observed, Outcome, PropertyOutcome, Violation};
+use crate::outcome::{Caveat, Focus, Observed, Outcome, PropertyOutcome, Violation};
 use crate::outcome::{RowSubject, TimeLineRow, Untested};
-use crate::plan::unusable_kinds;
+use crate::plan::{SWEPT_FAULT, unusable_kinds};
 use crate::record::traced::TracedFault;
 use crate::scenario::{ChaosKind, ExpectedResult, Members, RarePaths, join_mistakes, suggest_name};
 use crate::system::{EndOfClaims, RunTotals, System};
@@ -71,6 +71,14 @@ impl<S: System> Run<'_, S> {
             let mut counts = PropertyCounts::new(&SCRIPT);
             counts.exercised(ended_at);
             seen.tallies.push(counts);
+        }
+        if let Some((work, is_judged)) = self.work.result {
+            add_count(&mut seen.counts, WORK_WHILE_SICK, work);
+            if is_judged {
+                let mut counts = PropertyCounts::new(&SICK_NODES);
+                counts.exercised(self.calm_since.unwrap_or(now));
+                seen.tallies.push(counts);
+            }
         }
         let mut outcome = self.view().outcome(observed, seen, measures);
         outcome.time_line.extend(self.queue_watch.take().and_then(QueueWatch::into_row));
@@ -171,7 +179,7 @@ impl RunView<'_> {
             idle_faults,
             counts,
             calm: self.calm_phase.cloned(),
-            focus: None,
+            focus: self.focus(),
             drawn: self.plan.random_choices.clone(),
             violation,
             highlights,
@@ -241,6 +249,15 @@ impl RunView<'_> {
             }
         }
         outcome.measures = Some(measures);
+    }
+
+    fn focus(&self) -> Option<Focus> {
+        let mut focus = self.plan.focus.clone()?;
+        if let Focus::Single { had_effect, .. } = &mut focus {
+            let mut faults = self.plan.faults.iter().zip(self.fault_effects);
+            *had_effect = faults.any(|(it, effects)| it.id == SWEPT_FAULT && effects.count > 0);
+        }
+        Some(focus)
     }
 
     fn begun_faults(&self) -> Vec<TracedFault> {

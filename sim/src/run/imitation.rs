@@ -5,6 +5,7 @@
 //! A message on a cut link is lost for good, as if the servers replaced their connections, whereas TCP may still deliver it.
 
 use super::Run;
+use crate::cluster::clock::TrueTime;
 use crate::scenario::{SeamSide, SeamTrigger};
 use crate::system::System;
 use interregnum_core::ProcessId;
@@ -26,6 +27,9 @@ impl<S: System> Run<'_, S> {
         for process in earlier.iter().filter(|process| !holders.contains(process)) {
             self.reach(*process, &SeamTrigger::role_ends(role));
         }
+        self.handle_pending_faults();
+        // So the loop of a run calls this after each event, and needs no test of its own for it.
+        self.next_look_at = TrueTime::ZERO;
     }
 
     fn reach(&mut self, process: ProcessId, seam: &str) {

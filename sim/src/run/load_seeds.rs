@@ -11,10 +11,12 @@ use super::reference::undisturbed;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::plan::survey::Survey;
+use crate::plan::{is_swept, limits_measures};
 use crate::scenario::{
     Bound, ChaosKind, ChaosLimits, Duration, Fault, FaultKind, Rate, Ratio, Scenario, SlowNodes,
     Target,
 };
+use crate::system::configured::WithSetup;
 use crate::system::{Setup, System};
 use interregnum_core::Span;
 
@@ -32,10 +34,8 @@ pub(crate) fn is_load_seed<S: System>(system: &S, setup: &Setup<'_, S>, seed: u6
     let scenario = setup.scenario;
     let Some(chaos) = &scenario.chaos else { return false };
     // The file has not foreseen a busy cluster with its limits.
-    let has_limits = scenario.expect.unserved.is_some()
-        || scenario.expect.limits().into_iter().any(|limit| {
-            limit.bound == Bound::AtMost || crate::measure::limits::is_on_measure(limit)
-        });
+    let has_limits = limits_measures(scenario)
+        || scenario.expect.limits().into_iter().any(|limit| limit.bound == Bound::AtMost);
     SeededRng::new(seed, RandomSource::Load).chance(SHARE)
         && chaos.limits == ChaosLimits::Tolerated
         && chaos.kinds.is_none()
@@ -47,6 +47,7 @@ pub(crate) fn is_load_seed<S: System>(system: &S, setup: &Setup<'_, S>, seed: u6
         && !has_limits
         && system.hosting().profile.nests_runs
         && system.recovers_fully(setup).is_some()
+        && !is_swept(&WithSetup::new(system, setup), seed)
 }
 
 /// Returns the scenario of a load seed, whose settings have been drawn. Returns `None` if no trial has found a load.

@@ -10,6 +10,7 @@
 //! | `guarantee`, `fresh_cluster` | tell the judge of liveness what the system promises, and compare its service with a fresh one |
 //! | `reference` | makes the runs that tell what is normal |
 //! | `queue_watch`, `carried_load`, `load_seeds` | watch the queues under load, judge that the load is carried again after a fault, and let swarms test that |
+//! | `sick_nodes` | compares the work beside a sick minority with the work beside a dead one |
 //! | `operator` | changes the members |
 //! | `calm_phase` | ends the faults and heals enough nodes, so that liveness can be judged |
 //! | `imitation` | gives state machines the random faults of real servers |
@@ -40,6 +41,7 @@ mod queue_watch;
 mod reference;
 pub(crate) mod rerun;
 mod script;
+mod sick_nodes;
 mod survey;
 pub(crate) mod timeline;
 pub(crate) mod trials;
@@ -87,6 +89,7 @@ use operator::Operator;
 use programs::programs_of;
 use queue_watch::QueueWatch;
 use script::Playing;
+use sick_nodes::WorkHistory;
 use std::any::Any;
 use std::ops::ControlFlow;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -145,6 +148,7 @@ struct Run<'r, S: System> {
     /// `None` unless the run has a capacity or a rate.
     queue_watch: Option<QueueWatch>,
     load_history: LoadHistory,
+    work: WorkHistory,
     monitor: &'r dyn Monitor,
     /// True while workload code runs, so that a panic is attributed to it.
     is_workload_running: bool,
@@ -333,6 +337,7 @@ impl<'r, S: System> Run<'r, S> {
             rate,
             queue_watch: None,
             load_history: LoadHistory::default(),
+            work: WorkHistory::default(),
             monitor,
             is_workload_running: false,
             later_seed: seed,
@@ -420,9 +425,6 @@ impl<'r, S: System> Run<'r, S> {
                 break;
             }
             self.handle_event(event);
-            if self.profile.imitates_servers {
-                self.announce_role_changes();
-            }
             if self.cluster.has_pending_faults() {
                 self.handle_pending_faults();
             }
@@ -450,9 +452,13 @@ impl<'r, S: System> Run<'r, S> {
         if watches_queues {
             self.look_at_queues();
         }
-        self.next_look_at = TrueTime::NEVER;
+        let next_tick = self.timeline.time().after(TICK_INTERVAL);
+        self.next_look_at = self.look_at_sick_nodes(next_tick);
         if watches_queues || !self.cluster.rare_paths.is_off() {
-            self.next_look_at = self.timeline.time().after(TICK_INTERVAL);
+            self.next_look_at = next_tick;
+        }
+        if self.profile.imitates_servers {
+            self.announce_role_changes();
         }
     }
 

@@ -38,7 +38,6 @@ pub(crate) trait ConfiguredSystem {
     fn wall_clock_start(&self) -> Option<WallTime>;
     fn tolerance(&self) -> Tolerance;
     fn calm_bound(&self) -> Span;
-    fn service(&self) -> Option<&'static Property>;
     fn slow_service(&self, slowness: &Slowness) -> Option<SlowService>;
     fn recovers_fully(&self) -> Option<FullRecovery>;
     fn programs(&self) -> ProgramPlan;
@@ -147,10 +146,6 @@ impl<S: System> ConfiguredSystem for WithSetup<'_, S> {
 
     fn calm_bound(&self) -> Span {
         self.system.calm_bound(self.setup)
-    }
-
-    fn service(&self) -> Option<&'static Property> {
-        self.system.service()
     }
 
     fn slow_service(&self, slowness: &Slowness) -> Option<SlowService> {

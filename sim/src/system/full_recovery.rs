@@ -20,13 +20,21 @@ pub struct FullRecovery {
     pub(crate) is_stated: bool,
     /// False after [`Self::without_fairness`].
     pub(crate) serves_each_client: bool,
+    /// `None` until [`Self::working_beside_sick_nodes`].
+    pub(crate) roles_of_sick_nodes: Option<&'static [&'static str]>,
 }
 
 impl FullRecovery {
     /// Promises that the cluster is as good as a fresh one this long after its last fault.
     #[must_use]
     pub const fn within(within: Span, roles: &'static [&'static str]) -> Self {
-        Self { within, roles, is_stated: false, serves_each_client: true }
+        Self {
+            within,
+            roles,
+            is_stated: false,
+            serves_each_client: true,
+            roles_of_sick_nodes: None,
+        }
     }
 
     /// Marks a promise of a test, which computes no bound and draws no settings. `within` is then the limit of the first rule,
@@ -41,6 +49,13 @@ impl FullRecovery {
     #[must_use]
     pub const fn without_fairness(self) -> Self {
         Self { serves_each_client: false, ..self }
+    }
+
+    /// Also promises that a minority of sick nodes costs at most half of the work that is possible if they are dead. A node that
+    /// keeps one of `kept_roles` in spite of its sickness may cost more.
+    #[must_use]
+    pub const fn working_beside_sick_nodes(self, kept_roles: &'static [&'static str]) -> Self {
+        Self { roles_of_sick_nodes: Some(kept_roles), ..self }
     }
 
     /// Returns the target of the further failover with this number. The roles take turns.

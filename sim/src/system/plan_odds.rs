@@ -2,6 +2,7 @@
 //!
 //! An episode has its weight in the tables of `plan::episodes`, and the odds of its own steps in its script.
 
+use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::scenario::Ratio;
 use interregnum_core::Span;
 
@@ -49,6 +50,11 @@ pub(crate) const ONLY_HUNG_DISKS_AT_END: Ratio = percent(50);
 /// Other faults keep most changes of members from reaching their critical moments.
 pub(crate) const ONLY_FAULTS_AROUND_CHANGES: Ratio = percent(50);
 
+/// Returns true if a seed takes extremes together: of the network, of the clocks, and of the settings that it draws.
+pub(crate) fn is_extreme_seed(seed: u64) -> bool {
+    SeededRng::new(seed, RandomSource::Extremes).chance(percent(10))
+}
+
 // Periods in which few faults begin or end. A run tries them in this order.
 
 /// The limits on the runs that get one kind of period.
@@ -60,8 +66,6 @@ pub(crate) struct PeriodOdds {
     pub(crate) of_time: Ratio,
 }
 
-pub(crate) const LASTING_SICKNESS: PeriodOdds =
-    PeriodOdds { of_runs: percent(14), of_time: percent(25) };
 pub(crate) const OUTAGES: PeriodOdds = PeriodOdds { of_runs: percent(4), of_time: percent(15) };
 pub(crate) const SLOWNESS: PeriodOdds = PeriodOdds { of_runs: percent(25), of_time: percent(45) };
 pub(crate) const STANDSTILL: PeriodOdds = PeriodOdds { of_runs: percent(12), of_time: percent(20) };

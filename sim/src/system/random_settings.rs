@@ -17,6 +17,8 @@ pub struct RandomSettings {
     pub(crate) chosen: Vec<(String, String)>,
     pub(crate) rng: SeededRng,
     pub(crate) tests_load: bool,
+    /// True if each choice takes its first or its last candidate.
+    pub(crate) takes_extremes: bool,
 }
 
 impl RandomSettings {
@@ -31,7 +33,13 @@ impl RandomSettings {
     pub(crate) const NODE_SETTINGS: &str = "node_settings";
 
     pub(crate) fn new(scenario: &Scenario, rng: SeededRng) -> Self {
-        Self { scenario: scenario.clone(), chosen: Vec::new(), rng, tests_load: false }
+        Self {
+            scenario: scenario.clone(),
+            chosen: Vec::new(),
+            rng,
+            tests_load: false,
+            takes_extremes: false,
+        }
     }
 
     /// Returns true if this seed keeps the nodes busy, and has only one short fault. Choose many clients or a `workload.rate` for it.
@@ -84,7 +92,7 @@ impl RandomSettings {
     /// Chooses the largest error of the clocks' rates from `candidates`, in parts per million, unless the file sets it.
     /// Returns the bound in effect.
     pub fn clock_rate(&mut self, candidates: &[u32]) -> u32 {
-        let chosen_bound = self.rng.choose(candidates);
+        let chosen_bound = self.choose(candidates);
         let is_open = self.scenario.draws_clock_rate();
         let bound = &mut self.scenario.clocks.rate_ppm;
         if is_open && let Some(&chosen_bound) = chosen_bound {
@@ -125,6 +133,13 @@ impl RandomSettings {
         }));
     }
 
+    fn choose<'c, T>(&mut self, candidates: &'c [T]) -> Option<&'c T> {
+        if self.takes_extremes {
+            return *self.rng.choose(&[candidates.first(), candidates.last()])?;
+        }
+        self.rng.choose(candidates)
+    }
+
     fn choose_field<T: Clone + Into<Value>>(
         &mut self,
         section: &str,
@@ -133,7 +148,7 @@ impl RandomSettings {
         candidates: &[T],
     ) -> Option<T> {
         // The value is chosen even if the file sets the field, so that the next choices stay the same.
-        let candidate = self.rng.choose(candidates).cloned()?;
+        let candidate = self.choose(candidates).cloned()?;
         let mut fields = fields_of(&mut self.scenario);
         let mut field = name;
         if let Some((object, inner)) = name.split_once('.') {

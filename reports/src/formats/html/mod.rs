@@ -30,6 +30,7 @@ mod player;
 mod run;
 mod scenario;
 mod spacetime;
+mod sweep;
 pub(super) mod table;
 mod timeline;
 

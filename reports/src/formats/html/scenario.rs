@@ -1,6 +1,6 @@
 //! Shows the results of one scenario.
 
-use super::{PageBudget, ShownRun, answer, distributions, run, table};
+use super::{PageBudget, ShownRun, answer, distributions, run, sweep, table};
 use crate::formatting::{format_count, format_number};
 use crate::results::summary::Conditions;
 use crate::tables::Layer;
@@ -67,6 +67,7 @@ pub(super) fn section(
                 (measures) (conditions)
             }
             (table::folded_section(&tables::faults_of(summary)))
+            (sweep::section(&summary.sweep))
             (counts_table(summary))
             (runs_table(summary, budget))
         }

@@ -2,6 +2,7 @@
 //! prove the checks.
 
 use super::ScenarioSummary;
+use super::sweep::SweepTable;
 use crate::formatting::{format_count, format_number};
 use interregnum_sim::check::PlantedBug;
 use interregnum_sim::registry::{AnySystem, LoadedScenario, Registry};
@@ -51,7 +52,12 @@ impl ScenarioSummary {
             conditions.assumptions = assumptions(&tolerance);
             conditions.beyond = kinds_beyond(scenario, tolerance.kinds);
         }
-        Self { conditions: Some(conditions), ..self }
+        // A single run is no sweep.
+        let mut sweep = SweepTable::default();
+        if self.seeds.count != 1 {
+            sweep = SweepTable::of(&loaded.prepared.single_faults());
+        }
+        Self { conditions: Some(conditions), sweep, ..self }
     }
 }
 

@@ -8,8 +8,8 @@ use crate::registry::AnySystem;
 use crate::registry::warnings::is_of_other_workloads;
 use crate::run::time_until_calm;
 use crate::scenario::{
-    CalmPhase, ChaosKind, ChaosSettings, Duration, Expectation, Fault, Members, RarePaths, Ratio,
-    Scenario, Seed,
+    ChaosKind, ChaosSettings, Duration, Expectation, Fault, Members, RarePaths, Ratio, Scenario,
+    Seed,
 };
 use interregnum_core::Span;
 use serde_json::{Map, Value, json};
@@ -220,7 +220,7 @@ impl<'s> Steps<'s> {
             .set_rare_paths(RarePaths::Listed(taken.map(|(name, _)| name.to_owned()).collect()));
         scenario.calm = match &outcome.calm {
             Some(chosen) if calm_at <= failed_at => chosen.clone(),
-            _ => CalmPhase { within: scenario.calm.within, ..CalmPhase::default() },
+            _ => scenario.calm.without_nodes(),
         };
         if failed_at < calm_at {
             let latest = calm_at.max(time_until_calm(self.original));
@@ -518,7 +518,7 @@ fn without_node(scenario: &Scenario, node: u64) -> Option<Scenario> {
     let mut smaller = Scenario::from_json(json).ok()?;
     smaller.cluster.nodes -= 1;
     smaller.cluster.groups.retain(|_, group| !group.is_empty());
-    smaller.calm = CalmPhase { within: smaller.calm.within, ..CalmPhase::default() };
+    smaller.calm = smaller.calm.without_nodes();
     Some(smaller)
 }
 

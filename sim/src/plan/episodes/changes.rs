@@ -32,7 +32,7 @@ pub(in crate::plan) fn random_changes(
         let share = cluster.chaos_length.mul_div_floor(1, count + 2);
         script.now = share.times(changes.len() as u64 + 1);
         script.wait_within(share.max(Span::micros(1)));
-        changes.push(change(&mut script));
+        changes.push(random_change(&mut script));
         let second: Option<fn(&mut Script<'_>) -> MemberChange> = match script.up_to(10) {
             1..=3 => Some(competing),
             4..=5 => Some(missed),
@@ -77,7 +77,7 @@ fn add_failing_hardware(script: &mut Script<'_>, chaos: &Chaos, change_at: Span)
 }
 
 /// Returns a change that begins now. Most add, remove or replace one node.
-fn change(script: &mut Script<'_>) -> MemberChange {
+pub(in crate::plan) fn random_change(script: &mut Script<'_>) -> MemberChange {
     let (add, remove) =
         script.one_of([(1, 0), (1, 0), (0, 1), (0, 1), (1, 1), (1, 1), (2, 2), (3, 3)]);
     let mut change = MemberChange::at(script.now).adding(add);
@@ -150,7 +150,7 @@ fn missed(script: &mut Script<'_>) -> MemberChange {
     let absence = if script.percent(70) { Fault::isolate(node) } else { Fault::pause(node) };
     script.add(absence, gap + after);
     script.wait(gap);
-    change(script)
+    random_change(script)
 }
 
 /// The leader is cut off with a change that few nodes know, and its successor gets another one. A node that elects the
@@ -174,5 +174,5 @@ fn competing(script: &mut Script<'_>) -> MemberChange {
     script.wait(settled);
     let after_vote = when(deaf(&voter, leader(script)), SYNCED, 1, away);
     script.add(reached_by(after_vote, voter.clone()), away + rejoined);
-    change(script)
+    random_change(script)
 }

@@ -277,7 +277,7 @@ mod tests {
             tolerance: Tolerance::of(ChaosKind::GENERAL),
             expendable_nodes: NodeSet::EMPTY,
             has_periods: false,
-            may_be_sick: false,
+            has_lasting_faults: false,
             may_be_slow: false,
             random_changes: 0,
         }

@@ -3,21 +3,20 @@
 //!
 //! | content | what happens in the period |
 //! | --- | --- |
-//! | `sickness::lasting` | One or two faults outlast the limit of service. |
-//! | `sickness::outages` | One outage comes again and again, or a majority is away for minutes. |
+//! | `outages` | One outage comes again and again, or a majority is away for minutes. |
 //! | `slowness` | Links, disks or nodes are slow all the time. |
 //! | `standstill` | The faults of one moment stay as they are. |
 //! | `quiet` | No fault occurs, and the cluster is then compared with a fresh one. This can also follow another content. |
 
+mod outages;
 mod quiet;
-mod sickness;
 mod slowness;
 
 use super::FaultList;
 use super::cluster_info::ClusterInfo;
 use super::kind_options::rounded_to_millis;
 use crate::cluster::rng::{RandomSource, SeededRng};
-use crate::scenario::{Chaos, ChaosKind, Duration, Fault, Ratio};
+use crate::scenario::{ChaosKind, Duration, Fault, Ratio};
 use crate::system::configured::ConfiguredSystem;
 use crate::system::plan_odds::{self as odds, PeriodOdds};
 use interregnum_core::Span;
@@ -52,7 +51,6 @@ enum OtherFaults {
 /// What the choice of a period depends on.
 pub(super) struct Periods<'p> {
     pub(super) system: &'p dyn ConfiguredSystem,
-    pub(super) chaos: &'p Chaos,
     pub(super) cluster: &'p ClusterInfo<'p>,
     pub(super) seed: u64,
     /// False if the run changes its members or exceeds the limits. Its faults must then stay.
@@ -64,13 +62,9 @@ impl Periods<'_> {
     pub(super) fn choose(&self, faults: &FaultList) -> Vec<Period> {
         let Self { system, cluster, seed, .. } = *self;
         let mut rng = SeededRng::new(seed, RandomSource::Stretch);
-        let may_be_sick = cluster.may_be_sick && self.may_end_faults;
         let mut period = None;
-        if may_be_sick {
-            period = self.keep_some(sickness::lasting(self), odds::LASTING_SICKNESS, &mut rng);
-        }
-        if period.is_none() && may_be_sick {
-            period = self.keep_some(sickness::outages(self), odds::OUTAGES, &mut rng);
+        if cluster.may_be_slow && cluster.has_lasting_faults && self.may_end_faults {
+            period = self.keep_some(outages::random(self), odds::OUTAGES, &mut rng);
         }
         if period.is_none() && cluster.may_be_slow {
             period =

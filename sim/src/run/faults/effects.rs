@@ -109,6 +109,20 @@ impl<S: System> Run<'_, S> {
         self.fault_states[fault_index as usize].ends_at.map_or(calm, |ends| ends.min(calm))
     }
 
+    /// Moves the start of the calm phase, and the ends of the effects that it would have ended.
+    pub(in crate::run) fn let_faults_last_until(&mut self, calm_at: TrueTime) {
+        self.plan.calm_at = calm_at;
+        self.timeline.calm_at = calm_at;
+        for index in 0..self.timeline.link_faults.len() {
+            let end = self.end_of(self.timeline.link_faults[index].fault_index);
+            if let LinkEffect::Clog(until) | LinkEffect::Slow(_, until) =
+                &mut self.timeline.link_faults[index].effect
+            {
+                *until = end;
+            }
+        }
+    }
+
     /// Stops or pauses processes, at once or in the middle of a coming step, after `after_effects` effects.
     fn stop_processes(&mut self, onset: Onset<'_>, kind: Interruption) {
         let Onset { fault_index: fault, affected, .. } = onset;

@@ -32,7 +32,7 @@ use crate::cluster::{
     single_links,
 };
 use crate::liveness::InjectedFault;
-use crate::plan::PlannedFault;
+use crate::plan::{PlannedFault, SWEPT_FAULT};
 use crate::run::timeline::ScheduledEvent;
 use crate::scenario::{
     ChaosKind, Fault, FaultKind, Members, PathPattern, START_SEAM, SeamSide, SeamTrigger, Target,
@@ -100,9 +100,14 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Returns true if a listed fault names a role that nobody holds, or a fault that waits for one. It waits for as long as a
-    /// recovery may take.
+    /// recovery may take. The fault of a sweep waits for any target.
     fn awaits_holder(&self, fault_index: u32) -> bool {
         let planned = &self.plan.faults[fault_index as usize];
+        if planned.id == SWEPT_FAULT {
+            let mut rng = self.fault_rng(fault_index);
+            let kind = &planned.fault.kind;
+            return self.view().resolve_targets_of(kind, NodeSet::EMPTY, &mut rng).is_empty();
+        }
         let Some(target) = planned.fault.kind.target() else { return false };
         let names_role = |target: &Target| matches!(target, Target::Named(_) | Target::Asked(..));
         let follows_role = |other: &PlannedFault| {
@@ -177,6 +182,7 @@ impl<S: System> Run<'_, S> {
         };
         self.timeline.observers.liveness.add_fault(&fault, now);
         self.timeline.see(&self.cluster, &began);
+        self.note_change_of_faults();
         if let Some(ends_at) = ends_at {
             self.timeline.schedule(ends_at, ScheduledEvent::FaultEnds(fault_index));
         }
@@ -193,6 +199,7 @@ impl<S: System> Run<'_, S> {
         self.timeline.observers.fault_name =
             planned.change().is_none().then(|| planned.fault.label());
         self.timeline.see(&self.cluster, &ended);
+        self.note_change_of_faults();
     }
 
     /// Makes a fault wait for a seam, which is a named point of the protocol. A fault that stops processes hits only

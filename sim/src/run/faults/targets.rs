@@ -163,7 +163,7 @@ impl RunView<'_> {
 
     /// Asks the system which processes have a role such as `leader` at this moment. `worker/proxy` has the role
     /// `worker` and names `proxy`, another process of the same node.
-    pub(super) fn processes_in_role(
+    pub(in crate::run) fn processes_in_role(
         &self,
         role: &str,
         argument: Option<&serde_json::Value>,

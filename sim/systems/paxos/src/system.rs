@@ -156,7 +156,8 @@ macro_rules! implement_system {
 
             fn recovers_fully(&self, setup: &Setup<'_, Self>) -> Option<FullRecovery> {
                 // V1 itself requires an answer for each client, and knows when an overloaded leader may refuse one.
-                Some(FullRecovery::within(self.calm_bound(setup), &["leader"]).without_fairness())
+                let recovery = FullRecovery::within(self.calm_bound(setup), &["leader"]).without_fairness();
+                Some(recovery.working_beside_sick_nodes(&["leader"]))
             }
 
             fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {

@@ -229,7 +229,7 @@ impl System for DiskPaxosSystem {
     }
 
     fn recovers_fully(&self, setup: &Setup<'_, Self>) -> Option<FullRecovery> {
-        Some(FullRecovery::within(self.calm_bound(setup), &[]))
+        Some(FullRecovery::within(self.calm_bound(setup), &[]).working_beside_sick_nodes(&[]))
     }
 
     fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {

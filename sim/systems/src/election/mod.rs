@@ -349,7 +349,8 @@ impl<S: SubstrateSystem> System for ElectionSystem<S> {
     }
 
     fn recovers_fully(&self, setup: &Setup<'_, Self>) -> Option<FullRecovery> {
-        Some(FullRecovery::within(self.calm_bound(setup), &["leader"]))
+        let roles = &["leader"];
+        Some(FullRecovery::within(self.calm_bound(setup), roles).working_beside_sick_nodes(roles))
     }
 
     fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {

@@ -312,7 +312,8 @@ impl System for LeadershipSystem {
     }
 
     fn recovers_fully(&self, setup: &Setup<'_, Self>) -> Option<FullRecovery> {
-        Some(FullRecovery::within(self.calm_bound(setup), &["holder", "log-leader"]))
+        let roles = &["holder", "log-leader"];
+        Some(FullRecovery::within(self.calm_bound(setup), roles).working_beside_sick_nodes(roles))
     }
 
     fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {

@@ -214,7 +214,8 @@ impl System for PaxosLeaseSystem {
     }
 
     fn recovers_fully(&self, setup: &Setup<'_, Self>) -> Option<FullRecovery> {
-        let recovery = FullRecovery::within(self.calm_bound(setup), &["holder"]);
+        let recovery = FullRecovery::within(self.calm_bound(setup), &["holder"])
+            .working_beside_sick_nodes(&["holder"]);
         Some(if setup.load.may_starve_a_client() { recovery.without_fairness() } else { recovery })
     }
 

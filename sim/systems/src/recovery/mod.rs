@@ -352,7 +352,7 @@ impl System for RecoverySystem {
             within =
                 within + settings.growth_times(scenario).0.times(1 << demotions::MAX_DOUBLINGS);
         }
-        Some(FullRecovery::within(within, &["worker", "leader"]))
+        Some(FullRecovery::within(within, &["worker", "leader"]).working_beside_sick_nodes(&[]))
     }
 
     fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {

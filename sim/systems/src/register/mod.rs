@@ -208,7 +208,8 @@ impl System for RegisterSystem {
 
     fn recovers_fully(&self, setup: &Setup<'_, Self>) -> Option<FullRecovery> {
         // Writers of one block can abort the same client again and again.
-        Some(FullRecovery::within(self.calm_bound(setup), &[]).without_fairness())
+        let recovery = FullRecovery::within(self.calm_bound(setup), &[]).without_fairness();
+        Some(recovery.working_beside_sick_nodes(&[]))
     }
 
     fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {
