@@ -673,3 +673,21 @@ fn a_report_leaves_old_shards_out() {
     assert_eq!(folder.run("report 0 1 --max-age 12h --out all").0, Some(2));
     assert!(!folder.join("all/index.html").exists());
 }
+
+#[test]
+fn the_shards_of_a_campaign_sweep_all_single_faults_together() {
+    let scenario = r#"{ "version": 1, "system": "register", "workload": { "pause": "200ms" },
+        "chaos": { "for": "2s", "kinds": ["pause", "slow"], "exact": true } }"#;
+    let folder = Folder::with("pauses.json", scenario);
+    // Two faults have three targets each, so a cycle has 19 seeds.
+    for shard in 0..2 {
+        let line = format!("fuzz pauses.json --seeds 700..719 --shard {shard}/2 --campaign c --out shard-{shard}");
+        let output = folder.run(&line).stdout;
+        assert!(output.contains(" of 6 single lasting faults"), "{output}");
+    }
+    let output = folder.run("report shard-0 shard-1 --campaign c --out all").stdout;
+    assert!(output.contains("Sweep: these runs have had all 6 single lasting faults"), "{output}");
+    let rows = &folder.read_json("all/fuzz.json")["scenarios"][0]["sweep"]["rows"];
+    assert_eq!(rows[0], serde_json::json!({ "fault": "pause", "cells": [[1, 1], [1, 1], [1, 1]] }));
+    assert!(folder.read("all/index.html").contains("Single lasting faults: 6 of 6 swept"));
+}

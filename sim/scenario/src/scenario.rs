@@ -377,8 +377,8 @@ pub struct CalmPhase {
     /// work.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hub: Option<u8>,
-    /// The longest time by which the calm phase begins late. It waits while enough nodes are healthy, and yet the cluster does
-    /// less than half of the work that it did before its faults, or owes some progress. By default it does not wait.
+    /// The longest time by which the calm phase begins late. It waits while enough nodes are healthy and some progress is
+    /// overdue, or while the promise on sick nodes may be broken. By default it does not wait.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub waits_up_to: Option<Duration>,
 }

@@ -216,10 +216,14 @@ impl<M: Machine> Liveness<'_, M> {
             stopwatch.is_pressing(limit) && stopwatch.waited(now).is_some_and(is_early)
         };
         let can_serve = self.health.calm.is_some_and(|(_, healed)| !healed.is_empty());
-        let is_service_open =
-            self.guarantee.property.is_some() && is_open(&self.service, self.guarantee.calm_bound);
-        let is_promise_open = self.promises.iter().any(|(it, watch)| is_open(watch, it.limit));
-        self.is_judging && can_serve && (is_service_open || is_promise_open || now < last_start)
+        if !self.is_judging || !can_serve {
+            return false;
+        }
+        // This is asked after each event, so the cheapest reasons come first.
+        now < last_start
+            || self.guarantee.property.is_some()
+                && is_open(&self.service, self.guarantee.calm_bound)
+            || self.promises.iter().any(|(it, watch)| is_open(watch, it.limit))
     }
 
     /// Returns true if a run whose checks are settled may end. The first time that all is well, the watch for a relapse begins.

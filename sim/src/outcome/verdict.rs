@@ -277,7 +277,8 @@ fn judge_coverage(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgem
     if served_count == 0 && needs_clients && scenario.choices.is_none() && !may_end_service {
         judgement.doubt(Doubt::unless_random(scenario), "no client was answered".to_owned());
     }
-    for unread in &outcome.unread_settings {
+    // A node that is dead for good never starts with its new settings.
+    for unread in outcome.unread_settings.iter().filter(|_| outcome.focus.is_none()) {
         judgement.doubt(Doubt::Firm, unread.clone());
     }
     for caveat in &outcome.caveats {

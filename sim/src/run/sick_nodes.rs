@@ -66,8 +66,8 @@ pub(super) struct WorkHistory {
     latest: Option<Mark>,
     /// The time from which the promise is judged, once it has come.
     judged_from: Option<Mark>,
-    /// True if a sick node has had a role that it may keep, at each look since then.
-    has_kept_role: bool,
+    /// The last look at which no sick node had a role that it may keep.
+    without_role_at: TrueTime,
     /// The time for which the calm phase has been put off.
     waited: Span,
     /// The work while the promise was judged, and true if it has been.
@@ -99,39 +99,55 @@ impl<S: System> Run<'_, S> {
         self.work.changed_at = Some(mark.at);
         self.work.latest = Some(mark);
         self.work.judged_from = None;
-        self.next_look_at = self.next_look_at.min(self.promise_due_at().unwrap_or(TrueTime::NEVER));
+        if let Some(due_at) = self.promise_due_at() {
+            let may_wait = self.plan.calm_waits_up_to.is_some();
+            self.next_look_at = self.next_look_at.min(if may_wait { mark.at } else { due_at });
+        }
     }
 
     /// Follows the work and the roles while the promise is judged. Returns the time of the next look.
     pub(super) fn look_at_sick_nodes(&mut self, next_tick: TrueTime) -> TrueTime {
         let due_at = self.promise_due_at().filter(|_| self.calm_since.is_none());
         let Some(due_at) = due_at else { return TrueTime::NEVER };
-        if self.timeline.time() < due_at {
+        let now = self.timeline.time();
+        if now < due_at && self.plan.calm_waits_up_to.is_none() {
             return due_at;
         }
-        if self.work.judged_from.is_none() {
+        if now >= due_at && self.work.judged_from.is_none() {
             self.work.judged_from = Some(self.mark());
-            self.work.has_kept_role = true;
         }
-        let roles = self.kept_roles().unwrap_or_default();
-        self.work.has_kept_role = self.work.has_kept_role && self.has_sick_holder(roles);
-        if self.work.has_kept_role { next_tick } else { TrueTime::NEVER }
+        let sick = self.sick_minorities().into_iter().fold(NodeSet::EMPTY, NodeSet::union);
+        let roles = self.kept_roles().unwrap_or_default().iter();
+        let mut holders = roles.flat_map(|role| self.view().processes_in_role(role, None));
+        if !holders.any(|holder| sick.contains(holder.node)) {
+            self.work.without_role_at = now;
+        }
+        if sick.is_empty() { TrueTime::NEVER } else { next_tick }
     }
 
-    fn has_sick_holder(&self, roles: &[&str]) -> bool {
-        let sick = self.sick_minorities().into_iter().fold(NodeSet::EMPTY, NodeSet::union);
-        let mut holders = roles.iter().flat_map(|role| self.view().processes_in_role(role, None));
-        holders.any(|holder| sick.contains(holder.node))
+    /// Returns true if the promise covers the work of the run since this time.
+    fn owes_work_since(&self, since: TrueTime) -> bool {
+        let observers = &self.timeline.observers;
+        let scenario = self.setup.scenario;
+        self.kept_roles().is_some()
+            && self.work.without_role_at >= since
+            && (1..=MAX_TWINS).contains(&self.sick_minorities().len())
+            && !self.view().are_sick_nodes_dead()
+            && observers.is_judging()
+            && !observers.liveness.is_altered()
+            && self.plan.untolerated_kinds.is_empty()
+            && scenario.node_settings.is_empty()
+            && scenario.script.is_none()
     }
 
     /// Returns the time until which the calm phase must wait, if it may, and if the cluster does badly beside its faults.
     pub(super) fn time_to_cope(&mut self) -> Option<TrueTime> {
         let time_left = self.plan.calm_waits_up_to? - self.work.waited;
         let mark = self.mark();
-        let recent = mark.since(self.work.latest?);
+        let latest = self.work.latest?;
+        let recent = mark.since(latest);
+        let works = recent.is_half_of(self.work.healthy?) || !self.owes_work_since(latest.at);
         let view = self.timeline.view(&self.cluster);
-        let has_clients = !self.clients.calls_made.is_empty();
-        let works = !has_clients || recent.is_half_of(self.work.healthy?);
         let observers = &mut self.timeline.observers;
         let copes =
             works && !observers.liveness.has_waited(recent.time.mul_div_ceil(1, 2), mark.at);
@@ -180,16 +196,8 @@ impl<S: System> Run<'_, S> {
         if minorities.is_empty() {
             return;
         }
-        let scenario = self.setup.scenario;
-        let is_comparable = observers.is_judging()
-            && work.time >= observers.liveness.guarantee.bound.mul_div_floor(1, 2)
-            && minorities.len() <= MAX_TWINS
-            && !self.work.has_kept_role
-            && !observers.liveness.is_altered()
-            && !self.view().are_sick_nodes_dead()
-            && self.plan.untolerated_kinds.is_empty()
-            && scenario.node_settings.is_empty()
-            && scenario.script.is_none();
+        let is_comparable = self.owes_work_since(from.at)
+            && work.time >= observers.liveness.guarantee.bound.mul_div_floor(1, 2);
         self.work.result = Some((work.amount, is_comparable));
         let is_normal = |healthy: Work| healthy.amount >= MIN_WORK && work.is_half_of(healthy);
         if !is_comparable || self.work.healthy.is_some_and(is_normal) {

@@ -17,6 +17,7 @@ mod rare_paths;
 mod recovery;
 mod scripts;
 mod shards;
+mod sick_nodes;
 mod transactions;
 mod variety;
 
