@@ -681,7 +681,9 @@ fn the_shards_of_a_campaign_sweep_all_single_faults_together() {
     let folder = Folder::with("pauses.json", scenario);
     // Two faults have three targets each, so a cycle has 19 seeds.
     for shard in 0..2 {
-        let line = format!("fuzz pauses.json --seeds 700..719 --shard {shard}/2 --campaign c --out shard-{shard}");
+        let line = format!(
+            "fuzz pauses.json --seeds 700..719 --shard {shard}/2 --campaign c --out shard-{shard}"
+        );
         let output = folder.run(&line).stdout;
         assert!(output.contains(" of 6 single lasting faults"), "{output}");
     }

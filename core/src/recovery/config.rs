@@ -74,6 +74,7 @@ pub struct Config<R> {
     has_library_process: bool,
     groups: Vec<NodeSet>,
     usual_lag: Span,
+    mean_round_trip: Span,
     further_roles: Vec<RoleName>,
     /// The configuration of the replicated log, if this node keeps it.
     log: Option<<Log as Machine>::Config>,
@@ -166,6 +167,7 @@ impl<R> Config<R> {
             has_library_process: false,
             groups: Vec::new(),
             usual_lag: beat,
+            mean_round_trip: beat,
             further_roles: Vec::new(),
             log,
             roles: None,
@@ -211,11 +213,22 @@ impl<R> Config<R> {
         &self.groups
     }
 
-    /// Sets the longest time of a message and of a sync on a healthy node. No node counts as slow because of times up to these, so
-    /// a distant site keeps its ranks. By default, they may add one heartbeat interval to each step.
+    /// Sets the longest time of a message and of a sync on a healthy node. No spare counts as slow because of times up to these.
+    /// By default, they may add one heartbeat interval to each step.
     #[must_use]
     pub fn with_usual_delays(self, message: Span, sync: Span) -> Self {
         Self { usual_lag: message + sync.mul_div_ceil(1, self.settings.interval), ..self }
+    }
+
+    /// Sets the mean time of a message between healthy nodes. The waits of many steps are compared with it, and not with the longest
+    /// time, because a link whose every message takes that long slows the job down. With a distant site, give the mean of its links.
+    #[must_use]
+    pub fn with_mean_delay(self, message: Span) -> Self {
+        Self { mean_round_trip: message.times(2), ..self }
+    }
+
+    pub(super) const fn mean_round_trip(&self) -> Span {
+        self.mean_round_trip
     }
 
     pub(super) const fn usual_lag(&self) -> Span {

@@ -246,20 +246,24 @@ fn describe_fixed(folder: &str) -> Text {
 
 /// Says how many of the single lasting faults of all scenarios the runs have had.
 fn sweep_note(summaries: &[ScenarioSummary]) -> Option<Text> {
-    let (mut swept, mut all) = (0, 0);
+    let (mut swept, mut all, mut idle) = (0, 0, 0);
     for summary in summaries {
         let (own_swept, own_all) = summary.sweep.progress();
         swept += own_swept;
         all += own_all;
+        idle += summary.sweep.idle_count();
     }
-    let faults = format_count(all, "single lasting fault");
-    let note = if swept == all {
-        Text::toned(Tone::Good, format!("Sweep: these runs have had all {faults}"))
+    let (tone, share) = if swept == all {
+        (Tone::Good, "all".to_owned())
     } else {
-        let swept = format_number(swept);
-        Text::toned(Tone::Untested, format!("Sweep: these runs have had {swept} of {faults}"))
+        (Tone::Untested, format!("{} of", format_number(swept)))
     };
-    (all > 0).then_some(note)
+    let faults = format_count(all, "single lasting fault");
+    let mut text = format!("Sweep: these runs have had {share} {faults}");
+    if idle > 0 {
+        text += &format!("; {} of them had no effect", format_number(idle));
+    }
+    (all > 0).then(|| Text::toned(tone, text))
 }
 
 /// Names the planted bugs that the campaign has found. A system without one is among the doubts.

@@ -17,7 +17,7 @@ use crate::outcome::verdict::{Judgement, Verdict, judge};
 use crate::outcome::{Observed, Outcome};
 use crate::registry::{AnySystem, PreparedScenario, remove_impossible_faults};
 use crate::run::latency::Outage;
-use crate::scenario::{Bound, for_one_node};
+use crate::scenario::{Bound, CalmPhase, for_one_node};
 use crate::scenario::{
     Chaos, ChaosKind, ChaosLimits, ChaosSettings, Expectation, ExpectedResult, Fault, Mistake,
     Scenario, Seed,
@@ -301,7 +301,8 @@ fn with_conditions_of(conditions: &Scenario, own: &Scenario, faults: Vec<Fault>)
         disks: conditions.disks.clone(),
         clocks: conditions.clocks.clone(),
         duration: conditions.duration,
-        calm: conditions.calm.clone(),
+        // The faults must not last longer for the system that does worse.
+        calm: CalmPhase { waits_up_to: None, ..conditions.calm.clone() },
         chaos: None,
         faults,
         expect: Expectation::default(),

@@ -82,6 +82,8 @@ pub enum RandomSource {
     Load,
     /// The choice whether a seed takes extremes together.
     Extremes,
+    /// The rates of the clocks in such a seed.
+    WorstClocks,
     /// The times at which the listed fault with this index repeats.
     Repetitions(u32),
 }
@@ -126,6 +128,7 @@ impl RandomSource {
             Self::Arrivals => (2, 240),
             Self::Load => (2, 239),
             Self::Extremes => (2, 238),
+            Self::WorstClocks => (2, 237),
             Self::Connections => (5, 0xffff_ffff_ffff),
             Self::Repetitions(index) => (3, (u32::MAX / 2 + index) as u64),
         };

@@ -19,7 +19,8 @@ use super::{
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::outcome::Focus;
 use crate::scenario::{
-    Chaos, ChaosKind, ChaosLimits, Duration, Fault, MemberChange, Ratio, Scenario, SeamTrigger,
+    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Duration, Fault, MemberChange, Ratio, Scenario,
+    SeamTrigger,
 };
 use crate::system::configured::ConfiguredSystem;
 use crate::system::plan_odds as odds;
@@ -39,8 +40,6 @@ pub(super) struct RandomFaults {
     pub(super) calm_at: Option<Span>,
     pub(super) calm_waits_up_to: Option<Span>,
     pub(super) focus: Option<Focus>,
-    /// True if each message takes the shortest time.
-    pub(super) has_fastest_network: bool,
     pub(super) changes: Vec<MemberChange>,
 }
 
@@ -120,8 +119,8 @@ pub(super) fn random_faults(
     if cluster.random_changes > 0 {
         generated.add_changes(chaos, cluster, plan_rng);
     }
-    if cluster.odds.has_general_episodes && is_extreme_seed(seed) {
-        generated.add_extremes(cluster, seed);
+    if chaos.settings == ChaosSettings::Drawn && is_extreme_seed(seed) {
+        generated.add_worst_clocks(cluster, seed);
     }
     // A special kind counts as the general one with which it was drawn, unless it was requested.
     let ordinary = generated.faults.iter().filter(|fault| !cluster.is_requested(fault));
@@ -214,22 +213,19 @@ impl RandomFaults {
         }
     }
 
-    /// The delay of a message hides a margin that a lease lacks, unless the clocks differ by more in the same time.
-    fn add_extremes(&mut self, cluster: &ClusterInfo<'_>, seed: u64) {
-        let mut rng = SeededRng::new(seed, RandomSource::WarmUp);
+    /// Lets each clock be as fast or as slow as it may be, in place of the other faults of their rates.
+    fn add_worst_clocks(&mut self, cluster: &ClusterInfo<'_>, seed: u64) {
+        let mut rng = SeededRng::new(seed, RandomSource::WorstClocks);
         let ppm = i32::try_from(cluster.tolerance.clock_rate_ppm).unwrap_or(0);
-        let mut extremes = "the fastest network".to_owned();
-        self.has_fastest_network = true;
-        if cluster.allows(ChaosKind::ClockRate) && ppm > 0 {
-            self.faults.retain(|fault| !fault.is(ChaosKind::ClockRate));
-            for node in 0..cluster.member_count {
-                let own_ppm = if rng.word().is_multiple_of(2) { ppm } else { -ppm };
-                let fault = Fault::clock_rate(node.into(), own_ppm).lasting(cluster.chaos_length);
-                self.faults.push(Box::new(fault));
-            }
-            extremes += ", and the worst clocks";
+        if !cluster.allows(ChaosKind::ClockRate) || ppm == 0 {
+            return;
         }
-        self.options.push(("extremes".to_owned(), extremes));
+        self.faults.retain(|fault| !fault.is(ChaosKind::ClockRate));
+        for node in 0..cluster.member_count {
+            let own_ppm = if rng.word().is_multiple_of(2) { ppm } else { -ppm };
+            let fault = Fault::clock_rate(node.into(), own_ppm).lasting(cluster.chaos_length);
+            self.faults.push(Box::new(fault));
+        }
     }
 
     /// Adds independent faults, written episodes, or both.

@@ -3,7 +3,6 @@
 use super::damage_budget::DamageBudget;
 use crate::cluster::rng::SeededRng;
 use crate::measure::limits::is_on_measure;
-use crate::measure::table::Definition;
 use crate::plan::survey::{ProgramEvent, Survey};
 use crate::scenario::{
     Bound, Chaos, ChaosKind, ChaosLimits, ChaosSettings, Fault, Limit, Members, MessageFilter,
@@ -107,8 +106,10 @@ impl<'s> ClusterInfo<'s> {
         let asks_for_periods = system.recovers_fully().is_some_and(|it| it.is_stated);
         let has_periods =
             can_insert && (chaos.settings == ChaosSettings::Drawn || asks_for_periods);
-        // The author of a limit on times has not foreseen faults that last.
-        let may_last = chaos.limits == ChaosLimits::Tolerated && !limits_measures(scenario);
+        // The author of a limit, or of an early end, has not foreseen faults that last.
+        let may_last = chaos.limits == ChaosLimits::Tolerated
+            && !has_limits(scenario)
+            && scenario.duration.is_none_or(|duration| duration >= chaos.lasts);
         let kinds = system.description().node_kinds;
         let classes = system.classes();
         let (service_faults, mut default_kinds) =
@@ -211,7 +212,8 @@ impl<'s> ClusterInfo<'s> {
             expendable_nodes,
             has_lasting_faults: may_last && odds.has_general_episodes,
             has_periods,
-            may_be_slow: may_last && can_insert,
+            may_be_slow: can_insert
+                && (may_last || has_periods && chaos.limits == ChaosLimits::Tolerated),
             random_changes: members.random,
             named_kinds: kinds.to_vec(),
         }
@@ -297,13 +299,10 @@ impl<'s> ClusterInfo<'s> {
     }
 }
 
-/// Returns true if a scenario limits a measure, such as the longest outage.
-pub(crate) fn limits_measures(scenario: &Scenario) -> bool {
-    let is_of_measure = |limit: Limit<'_>| {
-        is_on_measure(limit)
-            || limit.bound == Bound::AtMost && Definition::of_count(limit.name).is_some()
-    };
-    scenario.expect.unserved.is_some() || scenario.expect.limits().into_iter().any(is_of_measure)
+/// Returns true if a scenario has a limit that a longer run, or a busy or a sick cluster, could break.
+pub(crate) fn has_limits(scenario: &Scenario) -> bool {
+    let may_break = |limit: Limit<'_>| limit.bound == Bound::AtMost || is_on_measure(limit);
+    scenario.expect.unserved.is_some() || scenario.expect.limits().into_iter().any(may_break)
 }
 
 /// Returns a warning for each kind in `chaos.kinds` that no seed can put to use.

@@ -42,7 +42,7 @@ mod style;
 pub(crate) mod survey;
 mod sweep;
 
-pub(crate) use cluster_info::{limits_measures, unusable_kinds};
+pub(crate) use cluster_info::{has_limits, unusable_kinds};
 pub(crate) use repetitions::single_nodes;
 pub(crate) use sweep::SWEPT_FAULT;
 
@@ -53,8 +53,8 @@ use crate::outcome::{Focus, SingleFault};
 use crate::plan::survey::Survey;
 use crate::scenario::Spread;
 use crate::scenario::{
-    Chaos, ChaosKind, ChaosLimits, Clocks, Delay, Duration, Expectation, ExpectedResult, Fault,
-    FaultKind, MemberChange, Members, Network, Partition, Ratio, Scenario, Target,
+    Chaos, ChaosKind, ChaosLimits, Clocks, Duration, Expectation, ExpectedResult, Fault, FaultKind,
+    MemberChange, Members, Network, Partition, Ratio, Scenario, Target,
 };
 use crate::system::configured::ConfiguredSystem;
 use crate::system::{Chunk, NodeKind};
@@ -214,7 +214,6 @@ impl Plan {
             calm_at,
             calm_waits_up_to,
             focus,
-            has_fastest_network,
             changes: _,
         } = generated;
         let scenario = system.scenario();
@@ -255,18 +254,12 @@ impl Plan {
             network.loss = Ratio::default();
             network.duplicate = Ratio::default();
         }
-        if has_fastest_network && network.delay_table().is_none() {
-            // Without any delay, two nodes could answer each other for ever at one moment.
-            let Delay { min, mean, .. } = network.delay;
-            let shortest = Duration(min.0.max(mean.0.mul_div_ceil(1, 20)));
-            network.delay = Delay { min, mean: shortest, max: Some(shortest) };
-        }
         let random_choices = options;
         Self {
             faults,
             starts_at: None,
             calm_at: TrueTime::ZERO.after(calm_at.unwrap_or_else(|| time_until_calm(scenario))),
-            calm_waits_up_to: calm_waits_up_to.or(scenario.calm.waits_up_to.map(|time| time.0)),
+            calm_waits_up_to: scenario.calm.waits_up_to.map(|time| time.0).or(calm_waits_up_to),
             focus,
             clocks,
             network,

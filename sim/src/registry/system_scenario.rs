@@ -274,7 +274,9 @@ impl<S: System> SystemScenario<S> {
         for _ in 0..MAX_ATTEMPTS {
             let mut random_settings = RandomSettings::new(&self.scenario, rng);
             random_settings.tests_load = focus == Some(Focus::Load);
-            random_settings.takes_extremes = is_extreme_seed(seed);
+            if focus.is_none() && is_extreme_seed(seed) {
+                random_settings.take_extremes();
+            }
             self.system.vary(&mut random_settings);
             if let Some(prepared) = self.prepare_other(&random_settings.scenario) {
                 return Some(DrawnScenario { prepared, chosen: random_settings.chosen, focus });

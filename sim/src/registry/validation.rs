@@ -100,6 +100,9 @@ pub(super) fn check_against_setup(system: &dyn ConfiguredSystem) -> Vec<Mistake>
         known.push(Members::COUNT);
     }
     known.extend(system.names_of_checks());
+    if system.recovers_fully().is_some_and(|it| it.roles_of_sick_nodes.is_some()) {
+        known.push(SICK_NODES.id);
+    }
     let own_measures =
         Vec::from_iter(system.measures(EMPTY_RUN).into_iter().map(Reading::of_system));
     known.extend(own_measures.iter().map(|measure| &*measure.name));

@@ -268,7 +268,10 @@ impl<S: System> Run<'_, S> {
         let scenario = self.setup.scenario;
         let is_reduced = scenario.faults.iter().any(|fault| fault.dice.is_some());
         let advice = match property {
-            Some(property) if is_due => return self.compare(property, Box::new(comparison)),
+            Some(property) if is_due => {
+                self.compare(property, Box::new(comparison));
+                return;
+            }
             // Random faults may overload a cluster, also after the reduction has listed them.
             _ if is_reduced && !scenario.has_capacity() && self.rate.is_none() => return,
             _ if !is_disturbed => ADVICE.to_owned(),

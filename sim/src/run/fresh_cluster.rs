@@ -53,7 +53,7 @@ impl<S: System> Run<'_, S> {
         let scenario = self.setup.scenario;
         let is_comparable = self.calm_since.is_some()
             && !is_under_load
-            && self.work.result.is_none_or(|(_, is_judged)| !is_judged)
+            && !self.work.has_twin
             && observers.is_judging()
             && scenario.node_settings.is_empty();
         if !is_comparable {

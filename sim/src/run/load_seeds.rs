@@ -11,10 +11,9 @@ use super::reference::undisturbed;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::plan::survey::Survey;
-use crate::plan::{is_swept, limits_measures};
+use crate::plan::{has_limits, is_swept};
 use crate::scenario::{
-    Bound, ChaosKind, ChaosLimits, Duration, Fault, FaultKind, Rate, Ratio, Scenario, SlowNodes,
-    Target,
+    ChaosKind, ChaosLimits, Duration, Fault, FaultKind, Rate, Ratio, Scenario, SlowNodes, Target,
 };
 use crate::system::configured::WithSetup;
 use crate::system::{Setup, System};
@@ -33,9 +32,6 @@ const MAX_TRIALS: usize = 6;
 pub(crate) fn is_load_seed<S: System>(system: &S, setup: &Setup<'_, S>, seed: u64) -> bool {
     let scenario = setup.scenario;
     let Some(chaos) = &scenario.chaos else { return false };
-    // The file has not foreseen a busy cluster with its limits.
-    let has_limits = limits_measures(scenario)
-        || scenario.expect.limits().into_iter().any(|limit| limit.bound == Bound::AtMost);
     SeededRng::new(seed, RandomSource::Load).chance(SHARE)
         && chaos.limits == ChaosLimits::Tolerated
         && chaos.kinds.is_none()
@@ -44,7 +40,7 @@ pub(crate) fn is_load_seed<S: System>(system: &S, setup: &Setup<'_, S>, seed: u6
         && scenario.node_settings.is_empty()
         && scenario.script.is_none()
         && !scenario.has_capacity()
-        && !has_limits
+        && !has_limits(scenario)
         && system.hosting().profile.nests_runs
         && system.recovers_fully(setup).is_some()
         && !is_swept(&WithSetup::new(system, setup), seed)

@@ -45,6 +45,8 @@ pub(crate) enum Damage {
     Found(String),
     /// The reference is no standard, for this reason.
     Unknown(String),
+    /// The reference is no standard, and the run has promised nothing for that case.
+    Incomparable,
 }
 
 /// Returns the scenario without all that disturbs its cluster.
@@ -97,8 +99,12 @@ pub(super) fn quiet_steps<S: System>(system: &S, setup: &Setup<'_, S>) -> Option
 }
 
 impl<S: System> Run<'_, S> {
-    /// Makes the reference runs of a comparison, and fails the property if they show damage.
-    pub(super) fn compare(&mut self, property: &'static Property, comparison: Box<dyn Comparison>) {
+    /// Makes the reference runs of a comparison, and fails the property if they show damage. Returns false if they are no standard.
+    pub(super) fn compare(
+        &mut self,
+        property: &'static Property,
+        comparison: Box<dyn Comparison>,
+    ) -> bool {
         let Setup { settings, load, mutant, .. } = *self.setup;
         let observers = &mut self.timeline.observers;
         let damage = if self.profile.nests_runs {
@@ -113,8 +119,9 @@ impl<S: System> Run<'_, S> {
             self.awaits_comparison = observers.tracer.is_some();
             Damage::None
         };
+        let is_judged = matches!(damage, Damage::None | Damage::Found(_));
         match damage {
-            Damage::None => {}
+            Damage::None | Damage::Incomparable => {}
             Damage::Found(description) => {
                 let now = self.timeline.time();
                 self.timeline.observers.fail(Failure::new(property, description), now);
@@ -123,6 +130,7 @@ impl<S: System> Run<'_, S> {
                 observers.report.remarks.push(Remark::LoadNotCarried(reason))
             }
         }
+        is_judged
     }
 
     /// Continues a reference run until this time. Returns `None` if it ends earlier.

@@ -72,6 +72,8 @@ pub(super) struct WorkHistory {
     waited: Span,
     /// The work while the promise was judged, and true if it has been.
     pub(super) result: Option<(u64, bool)>,
+    /// True if the run is compared with its twin. A run of tokio programs can have only one comparison.
+    pub(super) has_twin: bool,
 }
 
 impl<S: System> Run<'_, S> {
@@ -212,7 +214,9 @@ impl<S: System> Run<'_, S> {
             amount: work.amount,
             unit: if observers.measures.kept_steps().is_some() { "steps" } else { "calls" },
         };
-        self.compare(&SICK_NODES, Box::new(comparison));
+        self.work.has_twin = true;
+        let is_judged = self.compare(&SICK_NODES, Box::new(comparison));
+        self.work.result = Some((work.amount, is_judged));
     }
 }
 
@@ -260,7 +264,10 @@ impl RunView<'_> {
             if nodes.is_empty() {
                 nodes = sick;
             }
-            let crash = Fault::crash(Target::Nodes(nodes.iter().map(|node| node.0).collect()));
+            let target = Target::Nodes(nodes.iter().map(|node| node.0).collect());
+            // A shared disk has no process that could crash.
+            let are_computers = nodes.is_subset(self.cluster.computers());
+            let crash = if are_computers { Fault::crash(target) } else { Fault::isolate(target) };
             let at = state.began_at.unwrap_or(start).since(start);
             twin.faults.retain(|fault| fault.dice != Some(planned.id));
             twin.faults.push(Fault { dice: Some(planned.id), ..crash.at(at) });
@@ -295,7 +302,10 @@ impl Comparison for TwinComparison {
                 let outcome = run(twin, self.seed, fork).filter(|it| it.observed == Observed::Held);
                 let amount = outcome.and_then(|it| it.counts.get(WORK_WHILE_SICK).copied());
                 let amount = amount.unwrap_or(0);
-                if amount < MIN_WORK || amount <= self.amount.saturating_mul(2) {
+                if amount < MIN_WORK {
+                    return Damage::Incomparable;
+                }
+                if amount <= self.amount.saturating_mul(2) {
                     return Damage::None;
                 }
                 if amount < least.0 {

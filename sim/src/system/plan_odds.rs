@@ -50,7 +50,7 @@ pub(crate) const ONLY_HUNG_DISKS_AT_END: Ratio = percent(50);
 /// Other faults keep most changes of members from reaching their critical moments.
 pub(crate) const ONLY_FAULTS_AROUND_CHANGES: Ratio = percent(50);
 
-/// Returns true if a seed takes extremes together: of the network, of the clocks, and of the settings that it draws.
+/// Returns true if a seed that draws its settings takes extremes together: of those, of the network, and of the clocks.
 pub(crate) fn is_extreme_seed(seed: u64) -> bool {
     SeededRng::new(seed, RandomSource::Extremes).chance(percent(10))
 }

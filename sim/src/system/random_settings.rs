@@ -18,7 +18,7 @@ pub struct RandomSettings {
     pub(crate) rng: SeededRng,
     pub(crate) tests_load: bool,
     /// True if each choice takes its first or its last candidate.
-    pub(crate) takes_extremes: bool,
+    takes_extremes: bool,
 }
 
 impl RandomSettings {
@@ -40,6 +40,22 @@ impl RandomSettings {
             tests_load: false,
             takes_extremes: false,
         }
+    }
+
+    /// Lets each message take the shortest time that the file allows, and each choice an extreme. The delay of a message hides a
+    /// margin that a lease lacks, unless the clocks differ by more.
+    pub(crate) fn take_extremes(&mut self) {
+        self.takes_extremes = true;
+        let mut extremes = "the first or last value of each setting".to_owned();
+        let network = &mut self.scenario.network;
+        if network.delay_table().is_none() {
+            // Without any delay, two nodes could answer each other for ever at one moment.
+            let shortest = network.delay.min.0.max(network.delay.mean.0.mul_div_ceil(1, 20));
+            network.delay.mean = Duration(shortest);
+            network.delay.max = Some(Duration(shortest));
+            extremes += &format!(", and messages that take {shortest}");
+        }
+        self.chosen.push(("extremes".to_owned(), extremes));
     }
 
     /// Returns true if this seed keeps the nodes busy, and has only one short fault. Choose many clients or a `workload.rate` for it.

@@ -64,7 +64,8 @@ fn the_calm_phase_can_wait_until_the_promise_is_judged() {
 
 #[test]
 fn random_faults_go_through_a_lasting_delay() {
-    let random = |script| cluster(script).works_beside_sick_nodes(&[]).random_faults([ChaosKind::Delay]);
+    let random =
+        |script| cluster(script).works_beside_sick_nodes(&[]).random_faults([ChaosKind::Delay]);
     failure(random(replica::<true>), 0..60, &["`sick nodes`"]);
     random(replica::<false>).assert_holds(0..60);
 }

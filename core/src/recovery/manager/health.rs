@@ -64,9 +64,9 @@ pub(super) struct Delay {
     pub(super) excess: Span,
 }
 
-/// Returns the longest time of a step without faults, if a node has at most `load` ranks.
+/// Returns the time of a long step without faults, if a node has at most `load` ranks.
 pub(super) fn normal_step<R>(config: &Config<R>, load: u64) -> Span {
-    config.settings().work.max.times(load) + config.usual_lag()
+    config.settings().work.max.times(load) + config.mean_round_trip()
 }
 
 /// Returns those parts of a node's pace that would make a normal step half as long again. The node has `load` ranks.
@@ -76,7 +76,7 @@ pub(super) fn delays_in<R>(config: &Config<R>, node: NodeId, load: u64, pace: Pa
     let mut delays = Vec::from([Delay { ends: (node, node), excess: pace.own - usual_work }]);
     delays.extend(pace.link.map(|(other, time)| Delay {
         ends: (node, other),
-        excess: time - config.usual_lag().times(2),
+        excess: time - config.mean_round_trip(),
     }));
     delays.retain(|delay| delay.excess.times(2) > normal_step(config, load));
     delays

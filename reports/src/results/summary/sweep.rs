@@ -69,6 +69,12 @@ impl SweepTable {
         }
     }
 
+    /// Returns the number of single faults that have had runs, but no effect in them.
+    pub(crate) fn idle_count(&self) -> u64 {
+        let cells = self.rows.iter().flat_map(|row| row.cells.iter().flatten());
+        cells.filter(|cell| cell.0 > 0 && cell.1 == 0).count() as u64
+    }
+
     /// Returns the number of single faults that some run has had, and the number of all.
     pub(crate) fn progress(&self) -> (u64, u64) {
         let cells = self.rows.iter().flat_map(|row| row.cells.iter().flatten());

@@ -125,7 +125,7 @@ impl Sweep {
         let away = script.rng.between(step.mul_div_ceil(1, 2), step);
         script.wait(step);
         script.add(absence, away);
-        script.wait(away - Span::micros(1));
+        script.wait(away + Span::micros(1));
         let mut changes = Vec::new();
         for (&cell, id) in cells.iter().zip(SWEPT_FAULT..) {
             let (sickness, place) = cell;

@@ -299,6 +299,7 @@ impl RecoverySettings {
             .with_loss_policy(self.on_loss.into())
             .with_groups(scenario.cluster.groups.values().map(|nodes| node_set(nodes)).collect())
             .with_usual_delays(usual(&scenario.network.delay), usual(&scenario.disks.sync))
+            .with_mean_delay(scenario.network.delay.mean.0)
             .with_library_process();
         Ok(match roles {
             Some(roles) => config.with_roles(roles),
