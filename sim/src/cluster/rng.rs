@@ -44,8 +44,6 @@ pub enum RandomSource {
     Stretch,
     /// The episodes of random faults.
     Starts,
-    /// The disks that hang at the end of the faults.
-    Lasting,
     /// The random faults of programs, sockets and services.
     NamedFaults,
     /// The random faults of single files.
@@ -64,14 +62,10 @@ pub enum RandomSource {
     Composed,
     /// The clients that only read.
     ReadingClients,
-    /// The leader that hears no other node.
-    DeafLeader,
     /// The choice whether faults follow the pace of a failover.
     Pace,
     /// The lasting faults of a sweep.
     Sickness,
-    /// The period with outages.
-    Outages,
     /// The messages that arrive very late.
     LateMessages,
     /// The connections of a network with ordered links.
@@ -109,8 +103,7 @@ impl RandomSource {
             Self::Settings => (23, 0),
             Self::Stretch => (24, 0),
             Self::Starts => (25, 0),
-            Self::Lasting => (27, 0),
-            // The tags 26, 28 and 29 were used once.
+            // The tags 26 to 29 were used once.
             Self::NamedFaults => (2, 255),
             Self::FileFaults => (2, 254),
             Self::Rests => (2, 253),
@@ -120,10 +113,8 @@ impl RandomSource {
             Self::SlowPeriod => (2, 249),
             Self::Composed => (2, 248),
             Self::ReadingClients => (2, 246),
-            Self::DeafLeader => (2, 245),
             Self::Pace => (2, 244),
             Self::Sickness => (2, 243),
-            Self::Outages => (2, 242),
             Self::LateMessages => (2, 241),
             Self::Arrivals => (2, 240),
             Self::Load => (2, 239),

@@ -13,14 +13,11 @@ use super::spread::Spread;
 use super::stopped_nodes::tolerated_stops;
 use super::style::Style;
 use super::sweep::{Sweep, SweptRun};
-use super::{
-    FaultList, commands, deaf_leader, episodes, hung_disks, spared_clients, time_until_calm,
-};
+use super::{FaultList, commands, episodes, spared_clients, time_until_calm};
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::outcome::Focus;
 use crate::scenario::{
-    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Duration, Fault, MemberChange, Ratio, Scenario,
-    SeamTrigger,
+    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Fault, MemberChange, Ratio, Scenario, SeamTrigger,
 };
 use crate::system::configured::ConfiguredSystem;
 use crate::system::plan_odds as odds;
@@ -94,9 +91,6 @@ pub(super) fn random_faults(
     }
     let service_rng = SeededRng::new(seed, RandomSource::NamedFaults);
     generated.faults.extend(episodes::services::random_faults(cluster, service_rng));
-    if !is_composed && cluster.allows(ChaosKind::HungDisk) && plan_rng.chance(odds::HUNG_DISKS) {
-        generated.add_hung_disks(cluster, seed);
-    }
     let mut rests_rng = SeededRng::new(seed, RandomSource::Rests);
     let rests = choose_rests(cluster, style, &mut rests_rng);
     if rests == Rests::AlmostAlone {
@@ -139,14 +133,6 @@ pub(super) fn random_faults(
     generated.faults.sort_by_key(|fault| fault.at);
     let may_end_faults = generated.changes.is_empty() && generated.untolerated_kinds.is_empty();
     generated.add_periods(&Periods { system, cluster, seed, may_end_faults });
-    if generated.calm_at.is_none() && generated.changes.is_empty() {
-        let rng = SeededRng::new(seed, RandomSource::DeafLeader);
-        let calm_at = time_until_calm(system.scenario());
-        if let Some(fault) = deaf_leader::random_fault(cluster, calm_at, rng) {
-            generated.faults.push(fault);
-            generated.options.push(("deaf leader".to_owned(), "in the calm phase".to_owned()));
-        }
-    }
     generated.limit_stopped_nodes(chaos, cluster);
     generated.list_special_kinds(cluster);
     generated
@@ -338,39 +324,10 @@ impl RandomFaults {
         }
     }
 
-    fn add_hung_disks(&mut self, cluster: &ClusterInfo<'_>, seed: u64) {
-        let mut rng = SeededRng::new(seed, RandomSource::Lasting);
-        let faults = hung_disks::random_faults(cluster, &mut rng);
-        let is_long = cluster.chaos_length >= hung_disks::LONGEST.times(2);
-        if rng.chance(odds::ONLY_HUNG_DISKS_AT_END) && is_long {
-            self.end_before(cluster.chaos_length - hung_disks::LONGEST);
-        }
-        let extent = format!("{} faults", faults.len());
-        self.options.push(("disks that hang or fail at the end".to_owned(), extent));
-        self.faults.extend(faults.into_iter().map(Box::new));
-    }
-
-    /// Removes the faults that begin after this time, and shortens those that could last longer.
-    fn end_before(&mut self, time: Span) {
-        self.faults.retain_mut(|fault| {
-            let longest = (time - fault.at.0).mul_div_floor(1, 2);
-            if let Some(Duration(length)) = &mut fault.lasts {
-                *length = longest.min(*length);
-            }
-            if let Some(when) = &mut fault.when {
-                when.within = Some(Duration(longest.min(when.longest_wait())));
-            }
-            longest > Span::ZERO
-        });
-    }
-
     fn add_periods(&mut self, periods: &Periods<'_>) {
         let usual_end = periods.cluster.chaos_length;
         let mut end = usual_end;
-        for period in periods.choose(&self.faults) {
-            if period.is_alone() {
-                self.options.clear();
-            }
+        for period in periods.choose() {
             self.options.push(period.option());
             end = period.end_of_faults(end);
             period.insert_into(&mut self.faults);

@@ -68,9 +68,9 @@ pub(super) struct ClusterInfo<'s> {
     pub(super) expendable_nodes: NodeSet,
     /// True if some seeds get faults that last for longer than a recovery may take.
     pub(super) has_lasting_faults: bool,
-    /// True if some seeds get a period in which the faults hold still, or a quiet one.
+    /// True if some seeds get a period without faults.
     pub(super) has_periods: bool,
-    /// True if some seeds get a period with constant slowness or with outages.
+    /// True if some seeds get a period with constant slowness.
     pub(super) may_be_slow: bool,
     /// The number of changes of members to choose.
     pub(super) random_changes: u8,

@@ -13,12 +13,10 @@
 //! | `episodes` | a few faults that belong together, and changes of members with the faults that aim at them |
 //! | `commands` | the times of the commands that users bring for real programs |
 //! | `repetitions` | the occurrences of listed faults that repeat |
-//! | `hung_disks` | disks that fail just before the calm phase |
-//! | `deaf_leader` | a leader that receives nothing in the calm phase |
 //! | `stopped_nodes`, `damage_budget` | limit faults and damage to those that the system claims to survive |
 //! | `spared_clients` | keeps the faults of most seeds from stopping client programs |
 //! | `imitated_clients` | the clients of state machines that stand in for real servers |
-//! | `period` | long periods with outages, slowness or no fault, in which liveness can be judged |
+//! | `period` | long periods with slowness or without faults, in which liveness can be judged |
 //!
 //! Random faults have the same form as faults in a scenario file, so [`Plan::explicit`] can write the plan as a
 //! scenario that gives the same run.
@@ -27,10 +25,8 @@ mod chaos;
 mod cluster_info;
 mod commands;
 mod damage_budget;
-mod deaf_leader;
 mod episodes;
 mod fault_generator;
-mod hung_disks;
 mod imitated_clients;
 mod kind_options;
 mod period;
@@ -388,11 +384,6 @@ impl PlannedFault {
     /// Returns false for the work of an operator or a client, which goes on during a break between faults.
     pub(crate) fn is_harmful(&self) -> bool {
         !matches!(self.fault.kind, FaultKind::Change(_) | FaultKind::Command(_))
-    }
-
-    /// Returns true for the random fault that makes a leader deaf, so that the calm phase avoids healing that node.
-    pub(crate) fn makes_deaf(&self) -> bool {
-        self.id == deaf_leader::FAULT_ID && self.fault.is(ChaosKind::Partition)
     }
 
     /// Returns the fault that stands for the links cut by the calm phase.

@@ -225,10 +225,7 @@ impl RunView<'_> {
         let has_kinds = !self.system.description().node_kinds.is_empty();
         let allows_hub = sets.iter().all(|candidates| candidates.hub);
         let chosen = sets.into_iter().try_fold(NodeSet::EMPTY, |all, candidates| {
-            let mut chosen = choose(candidates, listed, rng);
-            if listed.is_none() {
-                chosen = self.without_deaf_nodes(chosen, candidates);
-            }
+            let chosen = choose(candidates, listed, rng);
             let is_optional = has_kinds && candidates.at_least == 0;
             (is_optional || !chosen.is_empty()).then(|| all.union(chosen))
         });
@@ -254,26 +251,6 @@ impl RunView<'_> {
             nodes = nodes.union(self.system.always_healed());
         }
         HealedSet { nodes, disks, hub, obstacle: nodes.is_empty().then_some(obstacle) }
-    }
-
-    /// Returns all other candidates if a random fault has made one of the `chosen` nodes deaf for good, and enough others are
-    /// ready. This takes no random number, so that a file that lists the result gives the same run.
-    fn without_deaf_nodes(&self, chosen: NodeSet, candidates: SufficientSets) -> NodeSet {
-        let mut deaf = NodeSet::EMPTY;
-        for (planned, state) in self.plan.faults.iter().zip(self.fault_states) {
-            if state.is_active && planned.makes_deaf() {
-                for (_, receivers) in &state.affected.cut_links {
-                    deaf = deaf.union(*receivers);
-                }
-            }
-        }
-        let others = candidates.among.difference(deaf);
-        let ready = others.difference(self.cluster.unready_nodes(self.now));
-        if chosen.intersection(deaf).is_empty() || ready.len() < candidates.at_least {
-            chosen
-        } else {
-            others
-        }
     }
 
     /// Chooses the links that are cut in the calm phase. Heals the links between the healed nodes, or only those of the

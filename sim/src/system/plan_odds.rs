@@ -44,9 +44,6 @@ pub(crate) const BACKGROUND_SINGLE_CLIENT: u32 = 25;
 
 // Other sources, and the shares of runs that have them.
 
-pub(crate) const HUNG_DISKS: Ratio = percent(25);
-/// The share of those runs whose other faults end early. The effect of a hung disk often ends with the next fault.
-pub(crate) const ONLY_HUNG_DISKS_AT_END: Ratio = percent(50);
 /// Other faults keep most changes of members from reaching their critical moments.
 pub(crate) const ONLY_FAULTS_AROUND_CHANGES: Ratio = percent(50);
 
@@ -66,11 +63,9 @@ pub(crate) struct PeriodOdds {
     pub(crate) of_time: Ratio,
 }
 
-pub(crate) const OUTAGES: PeriodOdds = PeriodOdds { of_runs: percent(4), of_time: percent(15) };
 pub(crate) const SLOWNESS: PeriodOdds = PeriodOdds { of_runs: percent(25), of_time: percent(45) };
-pub(crate) const STANDSTILL: PeriodOdds = PeriodOdds { of_runs: percent(12), of_time: percent(20) };
 pub(crate) const QUIET: PeriodOdds = PeriodOdds { of_runs: percent(3), of_time: percent(6) };
-/// The other periods make timeouts grow, so many of their runs are compared with a fresh cluster afterwards.
+/// Slowness makes timeouts grow, so many of its runs are compared with a fresh cluster afterwards.
 pub(crate) const QUIET_AFTER_PERIOD: Ratio = percent(25);
 /// The share of slow periods that hit every node.
 pub(crate) const ALL_NODES_ARE_SLOW: Ratio = Ratio::ppm(666_666);
@@ -111,8 +106,6 @@ pub struct PlanOdds {
     pub(crate) has_general_episodes: bool,
     /// The share of runs in which clients only read, or are silent, for some periods.
     pub(crate) reading_clients: Ratio,
-    /// The share of runs whose leader receives nothing in the calm phase.
-    pub(crate) deaf_leader: Ratio,
     /// The share of runs with episodes that also have faults in the background.
     pub(crate) background_percent: u32,
     /// The share of faults that aim at a server, in quarters. The others may also hit clients.
@@ -146,7 +139,6 @@ impl PlanOdds {
         composes_episodes: false,
         has_general_episodes: true,
         reading_clients: percent(30),
-        deaf_leader: percent(20),
         background_percent: 100,
         server_quarters: 0,
         min_mean_gap: Span::ZERO,
@@ -164,7 +156,6 @@ impl PlanOdds {
     pub(crate) const CLIENT_PROGRAMS: Self = Self {
         has_general_episodes: false,
         reading_clients: percent(0),
-        deaf_leader: percent(0),
         uses_failover: percent(100),
         ..Self::MACHINES
     };
@@ -174,7 +165,6 @@ impl PlanOdds {
         composes_episodes: true,
         has_general_episodes: false,
         reading_clients: percent(0),
-        deaf_leader: percent(0),
         // TCP turns lost and held packets into long silences.
         background_percent: 50,
         server_quarters: 3,

@@ -165,21 +165,20 @@ fn only_clients_can_be_made_to_read() {
 }
 
 #[test]
-fn many_calm_phases_leave_a_node_deaf_and_a_written_plan_repeats_them() {
+fn a_written_plan_repeats_a_run_with_lasting_faults() {
     let random = load(replicas(3), json!({ "chaos": { "for": "1s" } })).unwrap().prepared;
-    let mut deaf_count = 0;
-    for seed in 0..60 {
-        let plan = random.explicit(seed).unwrap();
-        if plan.faults.last().is_some_and(|fault| fault.lasts.is_none()) {
-            let outcome = random.run(seed);
-            assert_eq!(outcome.calm.unwrap().healed.unwrap().len(), 2);
+    let mut swept_count = 0;
+    for seed in 0..30 {
+        let outcome = random.run(seed);
+        if outcome.focus.is_some() {
+            let plan = random.explicit(seed).unwrap();
             let file = serde_json::from_str(&to_formatted_json(&plan)).unwrap();
             let listed = load(replicas(3), file).unwrap().prepared;
             assert_eq!(listed.run(seed).fingerprint, outcome.fingerprint);
-            deaf_count += 1;
+            swept_count += 1;
         }
     }
-    assert!(deaf_count >= 6, "{deaf_count}");
+    assert!((10..=14).contains(&swept_count), "{swept_count}");
 }
 
 #[test]

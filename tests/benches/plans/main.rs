@@ -11,6 +11,7 @@
 #[path = "../../../examples/raft/mod.rs"]
 mod raft;
 
+use interregnum_sim::outcome::Outcome;
 use interregnum_sim::registry::{AnySystem, PreparedScenario, Registry, register};
 use interregnum_sim::scenario::Scenario;
 use interregnum_testkit::prelude::*;
@@ -114,18 +115,45 @@ impl Subject {
 struct Failures {
     count: u64,
     run_count: u64,
+    /// The runs of each of the `STYLES`, and the failed ones among them.
+    by_style: [(u64, u64); STYLES.len()],
+}
+
+const STYLES: [&str; 4] = ["succession", "composed", "written", "unrelated"];
+
+/// Returns the index in `STYLES`. A run that has only rests of threads counts as composed.
+fn style_of(outcome: &Outcome) -> usize {
+    let option = |wanted: &str| outcome.drawn.iter().find(|(name, _)| name == wanted);
+    if option("episodes").is_some_and(|(_, episodes)| episodes.contains("succession")) {
+        0
+    } else if option("composed episodes").is_some() {
+        1
+    } else if option("partition").is_none() {
+        2
+    } else {
+        3
+    }
 }
 
 fn search(scenario: &dyn PreparedScenario, sample_count: u64) -> Failures {
-    let first_failure = |sample: u64| {
-        let fails = |number: &u64| scenario.run(sample * SAMPLE_SIZE + number).violation.is_some();
-        (0..SAMPLE_SIZE).find(fails)
+    let runs_of = |sample: u64| {
+        let mut runs = Vec::new();
+        for number in 0..SAMPLE_SIZE {
+            let outcome = scenario.run(sample * SAMPLE_SIZE + number);
+            runs.push((style_of(&outcome), outcome.violation.is_some()));
+            if outcome.violation.is_some() {
+                break;
+            }
+        }
+        runs
     };
-    let firsts: Vec<_> = (0..sample_count).into_par_iter().map(first_failure).collect();
+    let runs: Vec<_> = (0..sample_count).into_par_iter().flat_map_iter(runs_of).collect();
     let mut failures = Failures::default();
-    for first in firsts {
-        failures.count += u64::from(first.is_some());
-        failures.run_count += first.map_or(SAMPLE_SIZE, |number| number + 1);
+    for (style, has_failed) in runs {
+        failures.count += u64::from(has_failed);
+        failures.run_count += 1;
+        failures.by_style[style].0 += 1;
+        failures.by_style[style].1 += u64::from(has_failed);
     }
     failures
 }
@@ -157,6 +185,9 @@ fn measure(system: &dyn AnySystem, subject: &Subject, is_aside: bool, sample_cou
             100.0 * failures.count as f64 / failures.run_count as f64,
             100.0 * failures.count as f64 / sample_count as f64
         );
+        let styles = STYLES.iter().zip(failures.by_style);
+        let styles = styles.map(|(style, (runs, failed))| format!("{style} {failed} of {runs}"));
+        println!("    {}", Vec::from_iter(styles).join(", "));
         bug_count += 1;
         found_count += failures.count;
     }

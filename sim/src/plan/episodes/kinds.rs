@@ -12,7 +12,6 @@ pub(super) const WRITTEN: AtSeam<'static> = AtSeam::after(WRITE_SEAM);
 pub(super) const UNSYNCED: AtSeam<'static> = AtSeam::before(SYNC_SEAM);
 pub(super) const SYNCED: AtSeam<'static> = AtSeam::after(SYNC_SEAM);
 const STARTING: AtSeam<'static> = AtSeam::before(START_SEAM);
-const STARTED: AtSeam<'static> = AtSeam::after(START_SEAM);
 
 /// Two successive quorums share one node, and that node restarts between them. Only its disk then tells the second quorum
 /// what the first one did.
@@ -150,40 +149,6 @@ pub(super) fn restarts(script: &mut Script<'_>) {
     script.wait(after);
 }
 
-/// A node stops again while it starts, up to three times. Each start finds what the previous one has half done.
-pub(super) fn interrupted_starts(script: &mut Script<'_>) {
-    let node = script.node();
-    let mut length = script.long();
-    for nth in 0..=script.up_to(3) {
-        let mut stop = script.stop(node.into());
-        let down = script.short();
-        if nth > 0 {
-            stop = when(script.within_step(stop), script.one_of([STARTING, STARTED]), 1, length);
-        }
-        script.add(stop, down);
-        length = length + down;
-    }
-    script.wait(length);
-}
-
-/// The next process that reaches a seam stops. That is often a leader or a coordinator, with a write that no other node has.
-pub(super) fn stop_at_seam(script: &mut Script<'_>) {
-    let mut own_seam = script.rng.choose(&script.cluster.seams).copied();
-    if own_seam.is_some() && !script.percent(50) {
-        own_seam = None;
-    }
-    let common = script.one_of([WRITTEN, UNSYNCED, UNSYNCED, SYNCED]);
-    let AtSeam { side, seam } = script.at_disk(common);
-    let moment = AtSeam { side, seam: own_seam.unwrap_or(seam) };
-    let stop =
-        if moment == UNSYNCED { script.power_loss(Target::All) } else { script.stop(Target::All) };
-    let within = script.short().times(2);
-    let nth = script.up_to(4);
-    let down = if script.percent(70) { script.brief() } else { script.any_time() };
-    script.add(when(stop, moment, nth, within), down);
-    script.wait(within.max(down));
-}
-
 /// A majority or all nodes lose power, just before or after a sync of one of them.
 pub(super) fn blackout(script: &mut Script<'_>) {
     let node = script.node();
@@ -271,32 +236,6 @@ pub(super) fn deposed_leader(script: &mut Script<'_>) {
     script.wait(after);
 }
 
-/// A node leads twice, each time until it is cut off with a minority. Its state and the replies from the first term are
-/// stale in the second. It tends to win because the others restart, so that its timeout ends first.
-pub(super) fn returning_leader(script: &mut Script<'_>) {
-    let node = script.node();
-    script.add_old_replies(node, script.longest.times(4));
-    for mut minority in script.halves(node) {
-        let down = script.short() + script.short();
-        script.add(Fault::crash(script.others(node)), down);
-        script.wait(down);
-        if let Target::Nodes(nodes) = &mut minority {
-            nodes.pop();
-            nodes.push(node);
-        }
-        let length = script.long().max(script.long());
-        let nth = script.up_to(4);
-        if script.percent(50) {
-            let hold = script.hold(node.into(), length, length);
-            let window = script.short();
-            script.add(when_at(node, hold, WRITTEN, nth, length), window);
-        }
-        let nth = nth + script.up_to(2) - 1;
-        script.add(when_at(node, Fault::isolate(minority), WRITTEN, nth, length), length);
-        script.wait(length.mul_div_floor(3, 2));
-    }
-}
-
 /// Partitions follow each other without a break. A client may be on the smaller side.
 pub(super) fn partitions(script: &mut Script<'_>) {
     for _ in 0..=script.up_to(4) {
@@ -316,22 +255,4 @@ pub(super) fn partitions(script: &mut Script<'_>) {
         script.add(fault, length);
         script.wait(length);
     }
-}
-
-/// The processes of a node do not hear each other while the cluster changes, so one of them misses a whole epoch.
-pub(super) fn cut_notices(script: &mut Script<'_>) {
-    let node = script.node();
-    let length = script.long() + script.long();
-    let cut = match script.up_to(3) {
-        1 => Fault::loss(node.into(), 100),
-        2 => Fault::clog(node.into()),
-        _ => script.hold(node.into(), Span::ZERO, length),
-    };
-    script.add(only(cut, Some(LinkKind::Parts), None), length);
-    let other = script.node();
-    let down = script.any_time();
-    let after = script.long();
-    let stop = script.stop(other.into());
-    script.add(stop, down);
-    script.wait(length + after);
 }

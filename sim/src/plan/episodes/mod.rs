@@ -44,17 +44,13 @@ const HINDERED_TIME: Span = Span::secs(90);
 /// A name for reports, a weight, the kind of fault without which the episode is useless, and the episode.
 type Episode = (&'static str, usize, ChaosKind, fn(&mut Script<'_>));
 
-const EPISODES: [Episode; 15] = [
+const EPISODES: [Episode; 11] = [
     ("restarts between two quorums", 9, ChaosKind::Partition, kinds::handover),
     ("restarts during operations", 2, ChaosKind::Crash, kinds::restarts),
-    ("interrupted starts", 1, ChaosKind::Crash, kinds::interrupted_starts),
-    ("stops at seams", 2, ChaosKind::Crash, kinds::stop_at_seam),
     ("power failures of a majority", 2, ChaosKind::PowerLoss, kinds::blackout),
     ("torn writes in a row", 2, ChaosKind::TornWrite, kinds::torn_writes),
     ("deposed leaders", 3, ChaosKind::Pause, kinds::deposed_leader),
-    ("returning leaders", 1, ChaosKind::Partition, kinds::returning_leader),
     ("changing partitions", 2, ChaosKind::Partition, kinds::partitions),
-    (CUT_NOTICES, 2, ChaosKind::Loss, kinds::cut_notices),
     ("leaders that lose writes", 3, ChaosKind::PowerLoss, outputs::lost_writes),
     ("old replies", 3, ChaosKind::Crash, outputs::old_replies),
     ("restarts after answers", 4, ChaosKind::Crash, outputs::restarts_after_answers),
@@ -84,7 +80,6 @@ const HANDOVER_EPISODES: [Episode; 2] = [
 const STALE_LEADERS: Episode = ("stale leaders", 12, ChaosKind::Partition, elections::stale_leader);
 const STALLED_WRITERS: Episode =
     ("stalled writers", 24, ChaosKind::Pause, services::stalled_writer);
-const CUT_NOTICES: &str = "notices cut during a change";
 
 /// Returns the faults of one run and the names of its episodes, or `None` if the allowed kinds fit no episode.
 pub(super) fn random_faults(
@@ -93,9 +88,7 @@ pub(super) fn random_faults(
     seed: u64,
 ) -> Option<(FaultList, String)> {
     let rng = SeededRng::new(seed, RandomSource::Starts);
-    let fits = |(name, _, kind, _): &&Episode| {
-        cluster.allows(*kind) && (*name != CUT_NOTICES || !cluster.parts.is_empty())
-    };
+    let fits = |(_, _, kind, _): &&Episode| cluster.allows(*kind);
     let mut all = Vec::new();
     let has_quorums = cluster.servers.len() >= 3;
     // Composed episodes cover the rest of these, but hit only real programs.

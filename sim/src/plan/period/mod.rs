@@ -3,12 +3,9 @@
 //!
 //! | content | what happens in the period |
 //! | --- | --- |
-//! | `outages` | One outage comes again and again, or a majority is away for minutes. |
 //! | `slowness` | Links, disks or nodes are slow all the time. |
-//! | `standstill` | The faults of one moment stay as they are. |
-//! | `quiet` | No fault occurs, and the cluster is then compared with a fresh one. This can also follow another content. |
+//! | `quiet` | No fault occurs, and the cluster is then compared with a fresh one. This can also follow the slowness. |
 
-mod outages;
 mod quiet;
 mod slowness;
 
@@ -25,7 +22,7 @@ use interregnum_core::Span;
 pub(super) struct Period {
     /// The name under which people see it.
     name: &'static str,
-    /// Further words about its faults. It may be empty.
+    /// Further words about its faults.
     details: String,
     begins_at: Span,
     length: Span,
@@ -42,10 +39,6 @@ enum OtherFaults {
     HoldStill,
     /// All end before the period, which is the last part of the faults.
     End,
-    /// The run has none.
-    Vanish,
-    /// All begin after the period.
-    Wait,
 }
 
 /// What the choice of a period depends on.
@@ -59,20 +52,13 @@ pub(super) struct Periods<'p> {
 
 impl Periods<'_> {
     /// Returns the periods of this seed in their order. Most seeds have none.
-    pub(super) fn choose(&self, faults: &FaultList) -> Vec<Period> {
+    pub(super) fn choose(&self) -> Vec<Period> {
         let Self { system, cluster, seed, .. } = *self;
         let mut rng = SeededRng::new(seed, RandomSource::Stretch);
         let mut period = None;
-        if cluster.may_be_slow && cluster.has_lasting_faults && self.may_end_faults {
-            period = self.keep_some(outages::random(self), odds::OUTAGES, &mut rng);
-        }
-        if period.is_none() && cluster.may_be_slow {
+        if cluster.may_be_slow {
             period =
                 self.keep_some(slowness::random(system, cluster, seed), odds::SLOWNESS, &mut rng);
-        }
-        if period.is_none() && cluster.has_periods {
-            let standstill = standstill(faults, system.calm_bound().times(2), cluster, &mut rng);
-            period = self.keep_some(standstill, odds::STANDSTILL, &mut rng);
         }
         let mut quiet = None;
         if cluster.has_periods && self.may_end_faults {
@@ -99,46 +85,19 @@ impl Periods<'_> {
     }
 }
 
-/// Returns a period that begins in the middle of a fault, which then lasts through it.
-fn standstill(
-    faults: &FaultList,
-    length: Span,
-    cluster: &ClusterInfo<'_>,
-    rng: &mut SeededRng,
-) -> Option<Period> {
-    let can_surround = |fault: &&Fault| fault.when.is_none() && can_last_through(fault);
-    let candidates = Vec::from_iter(faults.iter().map(Box::as_ref).filter(can_surround));
-    let fault = rng.choose(&candidates)?;
-    let middle = fault.at.0 + fault.lasts?.0.mul_div_floor(1, 2);
-    Some(Period {
-        name: "faults hold still",
-        details: String::new(),
-        begins_at: middle.min(cluster.chaos_length),
-        length,
-        faults: Vec::new(),
-        other_faults: OtherFaults::HoldStill,
-    })
-}
-
 impl Period {
     /// Returns the time at which the faults of a run end, if they end at `usual_end` without this period.
     pub(super) fn end_of_faults(&self, usual_end: Span) -> Span {
         match self.other_faults {
             OtherFaults::HoldStill => usual_end + self.length,
-            OtherFaults::Wait => usual_end + self.begins_at + self.length,
-            OtherFaults::End | OtherFaults::Vanish => usual_end.max(self.begins_at + self.length),
+            OtherFaults::End => usual_end.max(self.begins_at + self.length),
         }
-    }
-
-    pub(super) fn is_alone(&self) -> bool {
-        self.other_faults == OtherFaults::Vanish
     }
 
     /// Returns the name and the value that describe this period among the options of a run.
     pub(super) fn option(&self) -> (String, String) {
         let [from, to] = [self.begins_at, self.begins_at + self.length].map(rounded_to_millis);
-        let separator = if self.details.is_empty() { "" } else { ": " };
-        (self.name.to_owned(), format!("{from} to {to}{separator}{}", self.details))
+        (self.name.to_owned(), format!("{from} to {to}: {}", self.details))
     }
 
     /// Makes room among the faults of a run, and adds those of the period.
@@ -146,11 +105,6 @@ impl Period {
         faults.retain_mut(|fault| match self.other_faults {
             OtherFaults::HoldStill => self.hold_still(fault),
             OtherFaults::End => self.end_before(fault),
-            OtherFaults::Vanish => false,
-            OtherFaults::Wait => {
-                fault.at.0 = fault.at.0 + self.begins_at + self.length;
-                true
-            }
         });
         for mut fault in self.faults {
             fault.at.0 = fault.at.0 + self.begins_at;

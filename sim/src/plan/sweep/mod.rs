@@ -14,7 +14,7 @@ use super::episodes::changes::random_change;
 use super::episodes::script::Script;
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::outcome::SingleFault;
-use crate::scenario::{ChaosKind, Fault, MemberChange, Members, Ratio, Target};
+use crate::scenario::{Fault, MemberChange, Members, Ratio, Target};
 use crate::system::configured::ConfiguredSystem;
 use interregnum_core::Span;
 use sickness::Sickness;
@@ -117,14 +117,12 @@ impl Sweep {
         let mut script = Script { cluster, rng, longest, now: Span::ZERO, faults: Vec::new() };
         let step = cluster.chaos_length.mul_div_ceil(1, 8);
         let lagging = script.node();
-        let absence = if cluster.allows(ChaosKind::Crash) {
-            Fault::crash(lagging.into())
-        } else {
-            Fault::isolate(lagging.into())
-        };
+        let absences = [Fault::crash, Fault::isolate, Fault::pause].map(|new| new(lagging.into()));
         let away = script.rng.between(step.mul_div_ceil(1, 2), step);
         script.wait(step);
-        script.add(absence, away);
+        if let Some(absence) = absences.into_iter().find(|fault| cluster.allows_fault(fault)) {
+            script.add(absence, away);
+        }
         script.wait(away + Span::micros(1));
         let mut changes = Vec::new();
         for (&cell, id) in cells.iter().zip(SWEPT_FAULT..) {
