@@ -879,7 +879,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     /// Requires that sick nodes cost little more than dead ones. From one limit of [`Self::recovers_fully`] after a minority has
     /// fallen sick, the cluster must serve at least half as many calls as it does if those nodes crash instead.
     ///
-    /// A sick node that keeps one of the [roles](Self::role) in `kept_roles` all the time may cost more.
+    /// No work is owed while a sick node has one of the [roles](Self::role) in `kept_roles`.
     ///
     /// # Panics
     /// If the test has not yet called `recovers_fully`, or has not yet declared one of these roles.

@@ -9,6 +9,7 @@ use super::log::Log;
 use crate::consensus::{App, LogEntry, LogSlot};
 use crate::{NodeId, NodeSet};
 use alloc::collections::VecDeque;
+use alloc::vec::Vec;
 
 /// With more entries, the receivers count as gone.
 const MAX_ENTRIES: usize = 100_000;
@@ -18,17 +19,35 @@ const MAX_ENTRIES: usize = 100_000;
 pub(super) struct CutEntries<A: App> {
     /// The nodes that were sent a snapshot, and have not reached the log since.
     receivers: NodeSet,
+    /// For some of them, the number of entries that they lacked at their first request after that snapshot.
+    first_lags: Vec<(NodeId, u64)>,
     first: LogSlot,
     entries: VecDeque<LogEntry<A>>,
 }
 
 impl<A: App> CutEntries<A> {
     pub(super) const fn new() -> Self {
-        Self { receivers: NodeSet::EMPTY, first: LogSlot::ZERO, entries: VecDeque::new() }
+        Self {
+            receivers: NodeSet::EMPTY,
+            first_lags: Vec::new(),
+            first: LogSlot::ZERO,
+            entries: VecDeque::new(),
+        }
     }
 
     pub(super) fn add_receiver(&mut self, node: NodeId) {
         self.receivers.insert(node);
+        self.first_lags.retain(|(known, _)| *known != node);
+    }
+
+    /// Notes that a node asks for these entries, and lacks `lag` in all. Returns true if its lag has doubled since its snapshot. It then
+    /// fetches more slowly than the log grows, and only a new snapshot keeps its lag short.
+    pub(super) fn is_losing_ground(&mut self, node: NodeId, lag: u64) -> bool {
+        if let Some((_, first_lag)) = self.first_lags.iter().find(|(known, _)| *known == node) {
+            return lag > first_lag.saturating_mul(2);
+        }
+        self.first_lags.push((node, lag));
+        false
     }
 
     pub(super) fn remove_receiver(&mut self, node: NodeId) {

@@ -31,7 +31,7 @@ pub static SICK_NODES: Property = Property::liveness(
     "sick nodes",
     "a sick minority costs little more than a dead one",
     "from one limit after a minority has fallen sick, the cluster does at least half the work that it does if those nodes \
-     crash instead, unless one of them keeps a role that it may keep",
+     crash instead, apart from the time in which one of them has a role that it may keep",
 );
 
 /// A run depends only on its scenario and seed.

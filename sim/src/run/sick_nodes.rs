@@ -13,6 +13,7 @@ use crate::outcome::Observed;
 use crate::plan::PlannedFault;
 use crate::scenario::{CalmPhase, ChaosKind, Duration, Expectation, Fault, Scenario, Target};
 use crate::system::System;
+use crate::system::configured::ConfiguredSystem as _;
 use interregnum_core::{NodeSet, Span};
 use std::ops::Range;
 
@@ -32,13 +33,16 @@ const MAX_TWINS: usize = 4;
 #[derive(Clone, Copy, Debug, Default)]
 struct Work {
     amount: u64,
+    /// The time in which work was owed.
     time: Span,
 }
 
 impl Work {
     fn is_half_of(self, standard: Self) -> bool {
         let own = u128::from(self.amount) * u128::from(standard.time.as_nanos());
-        self.amount > 0 && 2 * own >= u128::from(standard.amount) * u128::from(self.time.as_nanos())
+        // Even a cluster that had no time to work before its faults must do something.
+        2 * own >= u128::from(standard.amount) * u128::from(self.time.as_nanos())
+            && (self.amount > 0 || self.time == Span::ZERO)
     }
 }
 
@@ -47,11 +51,13 @@ impl Work {
 struct Mark {
     at: TrueTime,
     amount: u64,
+    excused: Span,
 }
 
 impl Mark {
     fn since(self, earlier: Self) -> Work {
-        Work { amount: self.amount.saturating_sub(earlier.amount), time: self.at.since(earlier.at) }
+        let time = self.at.since(earlier.at) - (self.excused - earlier.excused);
+        Work { amount: self.amount.saturating_sub(earlier.amount), time }
     }
 }
 
@@ -66,8 +72,10 @@ pub(super) struct WorkHistory {
     latest: Option<Mark>,
     /// The time from which the promise is judged, once it has come.
     judged_from: Option<Mark>,
-    /// The last look at which no sick node had a role that it may keep.
-    without_role_at: TrueTime,
+    /// The time in which a sick node has had a role that it may keep, apart from its present term.
+    excused: Span,
+    /// The beginning of that term.
+    excused_since: Option<TrueTime>,
     /// The time for which the calm phase has been put off.
     waited: Span,
     /// The work while the promise was judged, and true if it has been.
@@ -80,7 +88,9 @@ impl<S: System> Run<'_, S> {
     fn mark(&self) -> Mark {
         let observers = &self.timeline.observers;
         let amount = observers.measures.kept_steps().unwrap_or(observers.liveness.served_count);
-        Mark { at: self.timeline.time(), amount }
+        let at = self.timeline.time();
+        let term = self.work.excused_since.map_or(Span::ZERO, |since| at.since(since));
+        Mark { at, amount, excused: self.work.excused + term }
     }
 
     /// Returns the roles that sick nodes may keep, if the system makes the promise.
@@ -121,19 +131,22 @@ impl<S: System> Run<'_, S> {
         let sick = self.sick_minorities().into_iter().fold(NodeSet::EMPTY, NodeSet::union);
         let roles = self.kept_roles().unwrap_or_default().iter();
         let mut holders = roles.flat_map(|role| self.view().processes_in_role(role, None));
-        if !holders.any(|holder| sick.contains(holder.node)) {
-            self.work.without_role_at = now;
-        }
+        let has_sick_holder = holders.any(|holder| sick.contains(holder.node));
+        self.work.excused = self.mark().excused;
+        self.work.excused_since = has_sick_holder.then_some(now);
         if sick.is_empty() { TrueTime::NEVER } else { next_tick }
     }
 
-    /// Returns true if the promise covers the work of the run since this time.
-    fn owes_work_since(&self, since: TrueTime) -> bool {
+    /// Returns true if the promise covers the work of the run.
+    fn owes_work(&self) -> bool {
         let observers = &self.timeline.observers;
         let scenario = self.setup.scenario;
+        let minorities = self.sick_minorities();
+        // The death of more nodes may take the last copy of some data. Their twin would give up what the sick cluster must keep.
+        let spare_copies = self.configured.common_tolerance().damaged_copies;
         self.kept_roles().is_some()
-            && self.work.without_role_at >= since
-            && (1..=MAX_TWINS).contains(&self.sick_minorities().len())
+            && (1..=MAX_TWINS).contains(&minorities.len())
+            && minorities.iter().all(|nodes| spare_copies == 0 || nodes.len() <= spare_copies)
             && !self.view().are_sick_nodes_dead()
             && observers.is_judging()
             && !observers.liveness.is_altered()
@@ -148,11 +161,11 @@ impl<S: System> Run<'_, S> {
         let mark = self.mark();
         let latest = self.work.latest?;
         let recent = mark.since(latest);
-        let works = recent.is_half_of(self.work.healthy?) || !self.owes_work_since(latest.at);
+        let works = recent.is_half_of(self.work.healthy?) || !self.owes_work();
         let view = self.timeline.view(&self.cluster);
         let observers = &mut self.timeline.observers;
-        let copes =
-            works && !observers.liveness.has_waited(recent.time.mul_div_ceil(1, 2), mark.at);
+        let copes = works
+            && !observers.liveness.has_waited(mark.at.since(latest.at).mul_div_ceil(1, 2), mark.at);
         let is_owed = observers.is_judging() && observers.liveness.can_serve(view);
         if copes || !is_owed || time_left == Span::ZERO {
             return None;
@@ -198,8 +211,8 @@ impl<S: System> Run<'_, S> {
         if minorities.is_empty() {
             return;
         }
-        let is_comparable = self.owes_work_since(from.at)
-            && work.time >= observers.liveness.guarantee.bound.mul_div_floor(1, 2);
+        let is_comparable =
+            self.owes_work() && work.time >= observers.liveness.guarantee.bound.mul_div_floor(1, 2);
         self.work.result = Some((work.amount, is_comparable));
         let is_normal = |healthy: Work| healthy.amount >= MIN_WORK && work.is_half_of(healthy);
         if !is_comparable || self.work.healthy.is_some_and(is_normal) {
@@ -211,7 +224,7 @@ impl<S: System> Run<'_, S> {
             seed: self.seed,
             changed_at: self.work.changed_at.unwrap_or(from.at),
             period: from.at..now.at,
-            amount: work.amount,
+            work,
             unit: if observers.measures.kept_steps().is_some() { "steps" } else { "calls" },
         };
         self.work.has_twin = true;
@@ -244,7 +257,11 @@ impl RunView<'_> {
     fn are_sick_nodes_dead(&self) -> bool {
         self.present_faults().all(|(index, planned)| {
             let affected = &self.fault_states[index as usize].affected;
-            (planned.fault.is(ChaosKind::Crash) || planned.fault.is(ChaosKind::PowerLoss))
+            let fault = &planned.fault;
+            if !affected.nodes.is_subset(self.cluster.computers()) {
+                return fault.as_partition().is_some_and(|cut| cut.isolate.is_some());
+            }
+            (fault.is(ChaosKind::Crash) || fault.is(ChaosKind::PowerLoss))
                 && self.single_processes_of(affected).is_empty()
         })
     }
@@ -288,7 +305,7 @@ struct TwinComparison {
     seed: u64,
     changed_at: TrueTime,
     period: Range<TrueTime>,
-    amount: u64,
+    work: Work,
     unit: &'static str,
 }
 
@@ -305,7 +322,8 @@ impl Comparison for TwinComparison {
                 if amount < MIN_WORK {
                     return Damage::Incomparable;
                 }
-                if amount <= self.amount.saturating_mul(2) {
+                let time = self.period.end.since(self.period.start);
+                if self.work.is_half_of(Work { amount, time }) {
                     return Damage::None;
                 }
                 if amount < least.0 {
@@ -318,7 +336,7 @@ impl Comparison for TwinComparison {
         let (amount, nodes) = least;
         Damage::Found(format!(
             "beside its faults, the cluster completes {} {} from {from} to {until}; it completes at least {amount} after a crash of {} instead",
-            self.amount,
+            self.work.amount,
             self.unit,
             Vec::from_iter(nodes.iter().map(|node| node.to_string())).join(" and "),
         ))

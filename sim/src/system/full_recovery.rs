@@ -51,8 +51,8 @@ impl FullRecovery {
         Self { serves_each_client: false, ..self }
     }
 
-    /// Also promises that a minority of sick nodes costs at most half of the work that is possible if they are dead. A node that
-    /// keeps one of `kept_roles` in spite of its sickness may cost more.
+    /// Also promises that a minority of sick nodes costs at most half of the work that is possible if they are dead. No work is
+    /// owed while a sick node has one of `kept_roles`.
     #[must_use]
     pub const fn working_beside_sick_nodes(self, kept_roles: &'static [&'static str]) -> Self {
         Self { roles_of_sick_nodes: Some(kept_roles), ..self }
