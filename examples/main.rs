@@ -15,7 +15,7 @@ mod two_phase_commit;
 #[test]
 fn the_readme_shows_the_current_failure() {
     let mut test = std::process::Command::new(std::env::current_exe().unwrap());
-    test.env("INTERREGNUM_BUG", "counts-old-votes").env("INTERREGNUM_SEED", "3");
+    test.env("INTERREGNUM_BUG", "counts-old-votes").env("INTERREGNUM_SEED", "8");
     let output = test.arg("election::").output().unwrap();
     let output = String::from_utf8(output.stdout).unwrap();
     let readme = include_str!("../README.md");

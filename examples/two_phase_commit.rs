@@ -175,5 +175,5 @@ pub(crate) fn simulation() -> Simulation<Mixed<Coordinator>> {
 
 #[test]
 fn all_nodes_decide_alike() {
-    simulation().assert_holds(0..50);
+    simulation().assert_holds(0..150);
 }

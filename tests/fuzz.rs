@@ -684,12 +684,14 @@ fn the_shards_of_a_campaign_sweep_all_single_faults_together() {
         let line = format!(
             "fuzz pauses.json --seeds 700..719 --shard {shard}/2 --campaign c --out shard-{shard}"
         );
-        let output = folder.run(&line).stdout;
+        let output = folder.run(&line).1;
         assert!(output.contains(" of 6 single lasting faults"), "{output}");
     }
-    let output = folder.run("report shard-0 shard-1 --campaign c --out all").stdout;
+    let output = folder.run("report shard-0 shard-1 --campaign c --out all").1;
     assert!(output.contains("Sweep: these runs have had all 6 single lasting faults"), "{output}");
     let rows = &folder.read_json("all/fuzz.json")["scenarios"][0]["sweep"]["rows"];
     assert_eq!(rows[0], serde_json::json!({ "fault": "pause", "cells": [[1, 1], [1, 1], [1, 1]] }));
-    assert!(folder.read("all/index.html").contains("Single lasting faults: 6 of 6 swept"));
+    assert!(
+        folder.read("all/index.html").contains("Single lasting faults of register: 6 of 6 swept")
+    );
 }

@@ -64,7 +64,7 @@ fn the_log_is_linearizable() {
             "always-truncates",
             "leads-while-deaf",
         ])
-        .assert_holds(0..60);
+        .assert_holds(0..90);
 }
 
 #[test]

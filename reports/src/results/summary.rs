@@ -445,7 +445,9 @@ impl ScenarioSummary {
                 }
             }
         }
-        if let Some(Focus::Single { fault, had_effect }) = &outcome.focus {
+        if let Some(Focus::Single { fault, had_effect }) = &outcome.focus
+            && !self.sweep.is_empty()
+        {
             self.sweep.add(&fault.fault, &fault.target, SweepCell(1, (*had_effect).into()));
         }
         add_counts(&mut self.counts, &outcome.counts);

@@ -20,6 +20,7 @@ mod violation;
 
 pub use crate::check::cause::{Cause, EndingKind, QuotedLine};
 pub use crate::cluster::process_names::{node_number, part_number, with_node_names};
+pub use crate::plan::focus::{Focus, SingleFault};
 pub use crate::record::time_line::{RowSubject, TimeLineRow};
 pub use crate::record::traced::TraceLine;
 pub use caveat::{Caveat, Untested};
@@ -38,39 +39,6 @@ use interregnum_core::{Fingerprint, Span};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeMap;
-
-/// The purpose for which a seed has replaced the usual random faults.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
-pub enum Focus {
-    /// The nodes are busy, and one short fault disturbs them.
-    Load,
-    /// One fault lasts until the calm phase.
-    Single {
-        /// The fault and its target.
-        fault: SingleFault,
-        /// False if it found no target, or hit nothing there.
-        had_effect: bool,
-    },
-    /// Two faults last until the calm phase.
-    Pair,
-}
-
-/// One of the lasting faults that the seeds of a scenario go through.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct SingleFault {
-    /// The fault in words, such as "partition of one outgoing link".
-    pub fault: String,
-    /// Its target in words, such as "a node that lags".
-    pub target: String,
-}
-
-impl std::fmt::Display for SingleFault {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} at {}", self.fault, self.target)
-    }
-}
 
 /// The result and the counts of one property.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

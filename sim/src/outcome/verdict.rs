@@ -9,7 +9,7 @@ use crate::measure::latency::Outage;
 use crate::measure::limits::{self, LimitResult};
 use crate::measure::readings::RunMeasures;
 use crate::measure::table::{Definition, Topic};
-use crate::outcome::{Caveat, Observed, Outcome, PropertyOutcome};
+use crate::outcome::{Caveat, Observed, Outcome, PropertyOutcome, Untested};
 use crate::scenario::{Amount, Bound, Limit};
 use crate::scenario::{
     ChaosKind, ChaosLimits, Expectation, ExpectedResult, Fault, Repetition, Scenario,
@@ -283,6 +283,10 @@ fn judge_coverage(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgem
     }
     for caveat in &outcome.caveats {
         if let Some(doubt) = caveat.untested.as_ref().and_then(|part| part.doubt(scenario)) {
+            // The sweep also tries the faults that cannot harm this system, and they must not make its range inconclusive.
+            let is_idle_sweep =
+                outcome.focus.is_some() && caveat.untested == Some(Untested::RandomFaults);
+            let doubt = if is_idle_sweep { Doubt::Unreached } else { doubt };
             judgement.doubt(doubt, caveat.what.clone());
         }
     }

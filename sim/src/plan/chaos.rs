@@ -7,6 +7,7 @@
 use super::cluster_info::ClusterInfo;
 use super::episodes::composed::Composer;
 use super::fault_generator::FaultGenerator;
+use super::focus::Focus;
 use super::kind_options::{is_left_to_episodes, is_untolerated};
 use super::period::Periods;
 use super::spread::Spread;
@@ -15,7 +16,6 @@ use super::style::Style;
 use super::sweep::{Sweep, SweptRun};
 use super::{FaultList, commands, episodes, spared_clients, time_until_calm};
 use crate::cluster::rng::{RandomSource, SeededRng};
-use crate::outcome::Focus;
 use crate::scenario::{
     Chaos, ChaosKind, ChaosLimits, ChaosSettings, Fault, MemberChange, Ratio, Scenario, SeamTrigger,
 };

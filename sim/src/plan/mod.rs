@@ -4,7 +4,7 @@
 //! | module | content |
 //! | --- | --- |
 //! | `survey` | what a trial has shown about the nodes |
-//! | `sweep` | lets some seeds go through all single lasting faults |
+//! | `sweep`, `focus` | let some seeds go through all single lasting faults, and name the fault of such a run |
 //! | `chaos` | joins the faults of all sources |
 //! | `style`, `spread` | choose the main source of a run, and let consecutive seeds of real servers differ |
 //! | `cluster_info` | the facts about the cluster and the system that limit the choice |
@@ -27,6 +27,7 @@ mod commands;
 mod damage_budget;
 mod episodes;
 mod fault_generator;
+pub(crate) mod focus;
 mod imitated_clients;
 mod kind_options;
 mod period;
@@ -45,7 +46,6 @@ pub(crate) use sweep::SWEPT_FAULT;
 use crate::check::{Property, PropertyKind};
 use crate::cluster::clock::{Clock, ClockChange, EPOCH, TrueTime};
 use crate::cluster::rng::{RandomSource, SeededRng};
-use crate::outcome::{Focus, SingleFault};
 use crate::plan::survey::Survey;
 use crate::scenario::Spread;
 use crate::scenario::{
@@ -57,6 +57,7 @@ use crate::system::{Chunk, NodeKind};
 use chaos::RandomFaults;
 use cluster_info::ClusterInfo;
 use damage_budget::{DamageBudget, fewest_members};
+use focus::{Focus, SingleFault};
 use imitated_clients::imitate_clients;
 use interregnum_core::{LocalTime, NodeId, NodeSet, Span};
 use kind_options::damages_records;

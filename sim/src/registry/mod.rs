@@ -33,7 +33,7 @@ use crate::check::{BugExemption, PlantedBug, Property};
 use crate::cluster::ProcessorTime;
 use crate::cluster::clock::TrueTime;
 use crate::explore::cluster::{SearchOptions, SearchReport};
-use crate::outcome::Outcome;
+use crate::outcome::{Outcome, SingleFault};
 use crate::record::trace::Recorder;
 use crate::run::monitor::{Cancelled, Monitor};
 use crate::scenario::{ChaosKind, Mistake, Scenario};
@@ -219,7 +219,7 @@ pub trait PreparedScenario: Send + Sync {
     }
 
     /// Returns the lasting faults that the seeds of this scenario go through. The targets of one fault follow each other.
-    fn single_faults(&self) -> Vec<crate::outcome::SingleFault> {
+    fn single_faults(&self) -> Vec<SingleFault> {
         Vec::new()
     }
 

@@ -109,8 +109,8 @@ fn only_a_client_that_gives_up_its_write_sees_a_stale_read_during_an_outage() {
             .random_faults([ChaosKind::Crash, ChaosKind::Loss])
             .planted_bugs(["stale-during-outage"])
     };
-    test().reads(|request| *request == Request::Read).assert_holds(0..60);
-    failure(test(), 0..60, &["stale-during-outage` never acted"]);
+    test().reads(|request| *request == Request::Read).assert_holds(400..460);
+    failure(test(), 400..460, &["stale-during-outage` never acted"]);
 }
 
 #[test]

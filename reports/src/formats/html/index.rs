@@ -2,7 +2,7 @@
 
 use super::{
     MAX_SCENARIOS, PageBudget, ReportFile, ScenarioSummary, coverage, footer, html_page, scenario,
-    table, timeline,
+    sweep, table, timeline,
 };
 use crate::fuzz::{CampaignResults, Course};
 use crate::json::{CommandResults, CommandVerdict};
@@ -86,6 +86,7 @@ fn answers(
             }
             (coverage::section(summaries))
             (table::section(&overview.systems))
+            (sweep::sections_of_systems(summaries))
             @for detail in &overview.details { (table::folded_section(detail)) }
         }
     }

@@ -67,7 +67,7 @@ pub(super) fn section(
                 (measures) (conditions)
             }
             (table::folded_section(&tables::faults_of(summary)))
-            (sweep::section(&summary.sweep))
+            (sweep::section(&scenario.system, &summary.sweep))
             (counts_table(summary))
             (runs_table(summary, budget))
         }

@@ -1,20 +1,27 @@
 //! Shows the single lasting faults of a scenario against their targets. An empty cell is one that no seed has had yet.
 
 use super::table::with_code;
+use crate::ScenarioSummary;
 use crate::formatting::format_number;
-use crate::results::summary::sweep::{SweepCell, SweepTable};
+use crate::results::summary::sweep::{MAX_ROWS, MAX_TARGETS, SweepCell, SweepTable};
 use maud::{Html, html};
+use std::collections::BTreeMap;
 
-/// A stored file may have any number of faults and targets.
-const MAX_ROWS: usize = 300;
-const MAX_TARGETS: usize = 24;
+/// Shows one table for each system, with the runs of all its scenarios.
+pub(super) fn sections_of_systems(summaries: &[ScenarioSummary]) -> Html {
+    let mut tables = BTreeMap::<&str, SweepTable>::new();
+    for summary in summaries.iter().filter(|summary| !summary.expects_failure()) {
+        tables.entry(&summary.case.system).or_default().merge(&summary.sweep);
+    }
+    html! { @for (system, table) in &tables { (section(system, table)) } }
+}
 
-pub(super) fn section(table: &SweepTable) -> Html {
+pub(super) fn section(system: &str, table: &SweepTable) -> Html {
     let (swept, all) = table.progress();
     html! {
         @if all > 0 {
             details {
-                summary { "Single lasting faults: " (format_number(swept)) " of " (format_number(all)) " swept" }
+                summary { "Single lasting faults of " (system) ": " (format_number(swept)) " of " (format_number(all)) " swept" }
                 p.soft.note {
                     "A cell counts the runs in which that fault alone lasted at that target, and had an effect. "
                     "With 0, it hit nothing in its runs. An empty cell has had no run yet, and a grey one does not exist."

@@ -4,6 +4,10 @@ use interregnum_sim::outcome::SingleFault;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// A stored file may have any number of faults and targets. Reports take only so many.
+pub(crate) const MAX_ROWS: usize = 600;
+pub(crate) const MAX_TARGETS: usize = 64;
+
 /// The single lasting faults of a scenario, against their targets.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub(crate) struct SweepTable {
@@ -30,17 +34,8 @@ impl SweepTable {
     /// Returns a table without runs.
     pub(crate) fn of(singles: &[SingleFault]) -> Self {
         let mut table = Self::default();
-        for SingleFault { target, .. } in singles {
-            if !table.targets.contains(target) {
-                table.targets.push(target.clone());
-            }
-        }
-        for of_fault in singles.chunk_by(|one, other| one.fault == other.fault) {
-            let cell = |target: &String| {
-                of_fault.iter().any(|it| it.target == *target).then(SweepCell::default)
-            };
-            let cells = table.targets.iter().map(cell).collect();
-            table.rows.push(SweepRow { fault: of_fault[0].fault.clone(), cells });
+        for SingleFault { fault, target } in singles {
+            table.add(fault, target, SweepCell::default());
         }
         table
     }
@@ -49,22 +44,29 @@ impl SweepTable {
         self.rows.is_empty()
     }
 
+    /// Adds runs to a cell, which it creates if necessary.
     pub(crate) fn add(&mut self, fault: &str, target: &str, added: SweepCell) {
-        if let Some(column) = self.targets.iter().position(|it| it == target)
-            && let Some(row) = self.rows.iter_mut().find(|row| row.fault == fault)
-            && let Some(Some(cell)) = row.cells.get_mut(column)
-        {
-            *cell = SweepCell(cell.0.saturating_add(added.0), cell.1.saturating_add(added.1));
+        let column = self.targets.iter().position(|it| it == target).unwrap_or_else(|| {
+            self.targets.push(target.to_owned());
+            self.targets.len() - 1
+        });
+        let row = self.rows.iter().position(|row| row.fault == fault).unwrap_or_else(|| {
+            self.rows.push(SweepRow { fault: fault.to_owned(), cells: Vec::new() });
+            self.rows.len() - 1
+        });
+        for row in &mut self.rows {
+            row.cells.resize(self.targets.len(), None);
         }
+        let cell = self.rows[row].cells[column].get_or_insert_default();
+        *cell = SweepCell(cell.0.saturating_add(added.0), cell.1.saturating_add(added.1));
     }
 
     pub(crate) fn merge(&mut self, other: &Self) {
-        if self.is_empty() {
-            return self.clone_from(other);
-        }
-        for row in &other.rows {
-            for (target, cell) in other.targets.iter().zip(&row.cells) {
-                self.add(&row.fault, target, cell.unwrap_or_default());
+        for row in other.rows.iter().take(MAX_ROWS) {
+            for (target, cell) in other.targets.iter().zip(&row.cells).take(MAX_TARGETS) {
+                if let Some(cell) = cell {
+                    self.add(&row.fault, target, *cell);
+                }
             }
         }
     }

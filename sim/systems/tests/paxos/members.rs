@@ -110,7 +110,7 @@ fn changes_written_out_give_the_same_run() {
     mixed["workload"]["members"]["random"] = json!(3);
     let prepared = prepare(&mixed);
     let mut changes = 0;
-    for seed in 0..10 {
+    for seed in 0..14 {
         let explicit = prepared.explicit(seed).unwrap();
         let original = prepared.run(seed);
         assert_eq!(explicit.members().random, 0);

@@ -97,8 +97,9 @@ fn a_crash_closes_and_a_power_failure_is_silent() {
 fn a_dead_connection_can_keep_the_live_one_out() {
     let main = async |node: Node<Seen>| -> io::Result<()> {
         while node.id() == NodeId(0) {
+            // The server may lose power before it answers.
             if let Ok(mut stream) = TcpStream::connect("n1:7").await
-                && stream.read_u8().await.is_ok()
+                && let Ok(Ok(_)) = timeout(Duration::from_secs(1), stream.read_u8()).await
             {
                 see(node, "joined");
                 _ = stream.read_u8().await;

@@ -137,7 +137,10 @@ fn programs_change_the_defaults_whatever_the_order_of_calls() {
     let alone = prepared(clients());
     for seed in 0..10 {
         let plan = alone.explicit(seed).unwrap();
-        assert_eq!(plan.duration.unwrap().0, Span::secs(5));
+        // A run of the sweep has its own length.
+        if plan.faults.iter().all(|fault| fault.lasts.is_some()) {
+            assert_eq!(plan.duration.unwrap().0, Span::secs(5));
+        }
         assert!(
             plan.faults
                 .iter()
