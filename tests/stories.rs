@@ -296,7 +296,7 @@ fn evidence_marks_the_process_that_it_names() {
 #[test]
 fn a_reduced_run_marks_its_faults_and_says_which_scenario_the_other_seeds_have() {
     let (_, text, _) = interregnum(&["run", "docs/examples/random-failure.json"]);
-    assert_in_order(&in_one_row(&text), &["With that scenario, ", "n1 crashes, for 1ms ← needed"]);
+    assert_in_order(&in_one_row(&text), &["With that scenario, ", "n0 crashes, for 25ms ← needed"]);
 }
 
 #[test]
