@@ -191,7 +191,7 @@ fn a_campaign_that_cannot_write_its_journal_is_inconclusive() {
     let why = "File too large";
     for format in ["json", "human", "junit", "github"] {
         let args = format!("{args} 1000000 --format {format}");
-        let (exit, text, error) = run_with_file_limit(&folder, 9, &args);
+        let (exit, text, error) = run_with_file_limit(&folder, 15, &args);
         assert_eq!(exit, Some(3), "{text}{error}");
         assert!(text.contains("the campaign stopped after ") && text.contains(why), "{text}");
         assert!(error.contains(" of 1,000,000 runs: ") && error.contains(why), "{error}");

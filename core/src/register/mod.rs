@@ -212,6 +212,12 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
         config.rules.may_vote(self.starts)
     }
 
+    /// Returns true while this node works on a call.
+    #[must_use]
+    pub const fn is_coordinating(&self) -> bool {
+        !self.operations.is_empty()
+    }
+
     /// Returns this brick's state of a block, durable or not. Returns `None` if the state was lost.
     #[must_use]
     pub fn block_state(&self, block: BlockId) -> Option<BlockState<V>> {

@@ -10,7 +10,16 @@ use crate::{LocalTime, NodeId, NodeSet};
 use alloc::vec::Vec;
 use core::mem::discriminant;
 
+/// The number of beats in a row with missing commands, from which a node doubts that it hears the table.
+const REQUESTS_OF_DEAF_NODE: u8 = 16;
+
 impl Manager {
+    /// Until the log has the stable state, the job may still return to an earlier one.
+    fn may_publish<R: Rules>(&self, config: &Config<R>, result: &JobResult) -> bool {
+        let last_step = result.task * config.settings().task;
+        config.rules.may_publish(last_step, self.table.stable.state.step)
+    }
+
     /// Returns the commands from this node that the log has not applied yet.
     ///
     /// The service does not remember its requests. It compares the table with the proxy's report and its own accusation,
@@ -21,12 +30,9 @@ impl Manager {
         let own_life = self.own_life(config);
         let Report { ready, are_all_ready, stable, is_last, digest, lacks: awaited_nodes, .. } =
             self.report;
-        // Until the log has the stable state, the job may still return to an earlier one.
-        let may_publish = |result: &JobResult| {
-            let last_step = result.task * config.settings().task;
-            config.rules.may_publish(last_step, table.stable.state.step)
-        };
-        let digest = digest.filter(may_publish);
+        // A node that hears no table would wait for ever. So it leaves the decision to the log's leader.
+        let is_unanswered = self.failed_request_count >= REQUESTS_OF_DEAF_NODE;
+        let digest = digest.filter(|result| is_unanswered || self.may_publish(config, result));
         let latest_life = table.latest_life(own_life.node);
         let must_join =
             self.starts.durable && latest_life.is_none_or(|latest| latest.start < own_life.start);
@@ -149,7 +155,10 @@ impl Manager {
         // Nodes repeat their commands in each beat, and all of them pass an accusation on.
         let is_known = matches!(command, Command::Accuse { epoch, by, .. }
             if epoch == self.table.current() && self.table.blames.contains_key(&by));
-        if is_known || self.log.as_ref().is_some_and(|log| log.is_in_progress(&command)) {
+        let is_early = matches!(&command, Command::Done { epoch, digest }
+            if *epoch != self.table.current() || !self.may_publish(config, digest));
+        if is_known || is_early || self.log.as_ref().is_some_and(|log| log.is_in_progress(&command))
+        {
             return;
         }
         match self.backlog.iter_mut().find(|waiting| have_same_subject(waiting, &command)) {

@@ -229,7 +229,11 @@ impl System for DiskPaxosSystem {
     }
 
     fn recovers_fully(&self, setup: &Setup<'_, Self>) -> Option<FullRecovery> {
-        Some(FullRecovery::within(self.calm_bound(setup), &[]).working_beside_sick_nodes(&[]))
+        // The clients choose their processor, and a slow one cannot make them choose another.
+        Some(
+            FullRecovery::within(self.calm_bound(setup), &[])
+                .working_beside_sick_nodes(&["proposer"]),
+        )
     }
 
     fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {
@@ -274,8 +278,12 @@ impl System for DiskPaxosSystem {
             let machine = view.machine(*process);
             machine.is_some_and(|m| m.ballots().any(|(_, phase, _)| phase == Phase::Commit))
         };
+        let is_proposing = |process: &ProcessId| {
+            view.machine(*process).is_some_and(|m| m.ballots().next().is_some())
+        };
         match word {
             "committing" => view.processes().filter(is_committing).collect(),
+            "proposer" => view.processes().filter(is_proposing).collect(),
             _ => Vec::new(),
         }
     }

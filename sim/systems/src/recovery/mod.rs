@@ -352,7 +352,10 @@ impl System for RecoverySystem {
             within =
                 within + settings.growth_times(scenario).0.times(1 << demotions::MAX_DOUBLINGS);
         }
-        Some(FullRecovery::within(within, &["worker", "leader"]).working_beside_sick_nodes(&[]))
+        let recovery = FullRecovery::within(within, &["worker", "leader"]);
+        // A job that waits for its nodes never replaces a sick one.
+        let waits = settings.on_loss == OnLoss::Wait;
+        Some(if waits { recovery } else { recovery.working_beside_sick_nodes(&[]) })
     }
 
     fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {

@@ -36,6 +36,7 @@ use interregnum_sim::check::StrictLinearizability;
 use interregnum_sim::prelude::*;
 use interregnum_sim::system::Chunk;
 use interregnum_sim::usual_faults_and;
+use serde_json::Value;
 
 /// The storage register, with the planted bug that a scenario names, if any.
 #[derive(Clone, Copy, Debug, Default)]
@@ -209,7 +210,15 @@ impl System for RegisterSystem {
     fn recovers_fully(&self, setup: &Setup<'_, Self>) -> Option<FullRecovery> {
         // Writers of one block can abort the same client again and again.
         let recovery = FullRecovery::within(self.calm_bound(setup), &[]).without_fairness();
-        Some(recovery.working_beside_sick_nodes(&[]))
+        // The clients choose their node, and a slow one cannot make them choose another.
+        Some(recovery.working_beside_sick_nodes(&["coordinator"]))
+    }
+
+    /// The only role is `coordinator`. It lasts for one call, so it is no target of faults.
+    fn resolve(&self, _: &str, _: Option<&Value>, view: View<'_, Self::Process>) -> Vec<ProcessId> {
+        let is_coordinating =
+            |id: &ProcessId| view.machine(*id).is_some_and(Register::is_coordinating);
+        view.processes().filter(is_coordinating).collect()
     }
 
     fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {

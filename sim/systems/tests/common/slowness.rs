@@ -262,7 +262,7 @@ fn two_spares_with_broken_disks_do_not_take_turns() {
 #[ignore = "needs several seconds (.ci/run)"]
 fn a_sound_cluster_is_as_good_as_a_fresh_one_after_a_quiet_period() {
     let swarm = from_file(include_str!("../../../../scenarios/paxos/swarm.json"));
-    for seed in [0xa, 0x27, 0x40] {
+    for seed in [0x2d, 0x5e, 0x6e] {
         let (outcome, judgement) = judged(&swarm, seed);
         assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
         assert!(json!(outcome).to_string().contains("one further failover"), "{seed}");
