@@ -3,7 +3,9 @@
 //! | folder | content; each imports only from those above it |
 //! | --- | --- |
 //! | `story` | the moments of one run, and the words for values, nodes and faults |
+//! | `steps` | the steps in a trace, and the words for them |
 //! | `failure` | explains one failed run |
+//! | `inspection` | answers a question about one run |
 //! | `results` | the sums of many runs, as plain data that is stored as JSON |
 //! | `tables` | the tables and sentences that the formats share |
 //! | `formats` | lays all that out: terminal, pages, JUnit, GitHub, traces |
@@ -16,8 +18,10 @@
 pub mod failure;
 mod formats;
 mod formatting;
+pub mod inspection;
 mod migration;
 mod results;
+mod steps;
 mod story;
 mod tables;
 #[cfg(test)]

@@ -177,6 +177,6 @@ fn a_client_that_starves_only_during_the_faults_exceeds_its_limit() {
         .unwrap();
         let outcome = prepare(store(Span::ZERO), &scenario).run(1);
         let reasons = judge(&scenario, &outcome).reasons.concat();
-        assert_eq!(reasons.contains("too many `max_ms_client_waited`"), starves, "{reasons}");
+        assert_eq!(reasons.contains("`max_ms_client_waited` is "), starves, "{reasons}");
     }
 }

@@ -25,6 +25,7 @@ use clap::{Args as ClapArgs, Parser, ValueEnum};
 use clap_complete::Shell;
 use interregnum_core::Fingerprint;
 use interregnum_reports::terminal::Verbosity;
+use interregnum_sim::campaign::odds::CONTINUATIONS;
 use interregnum_sim::campaign::reduction::Effort;
 use interregnum_sim::campaign::{Seeds, parse_seed};
 use interregnum_sim::scenario::Duration;
@@ -362,10 +363,15 @@ pub(crate) struct ReplayArgs {
     #[arg(long, short)]
     pub(crate) quiet: bool,
     /// Print the story of the run in place of its trace: for a failure, the faults and steps that led to it. An unexpected
-    /// failure under random faults is reduced first, as by `run`.
-    #[arg(long, conflicts_with_all = ["format", "quiet", "from", "until", "nodes", "grep", "state"])]
+    /// failure under random faults is reduced first, as by `run`. Then --at, --field, --cause and --branch are about the reduced run.
+    #[arg(long, conflicts_with_all = ["format", "quiet", "grep", "state"])]
     pub(crate) steps: bool,
-    /// Print the tables of properties and faults, and more steps of a failure.
+    #[command(flatten)]
+    pub(crate) question: QuestionArgs,
+    /// The number of continuations for --branch.
+    #[arg(long, value_name = "N", requires = "branch", default_value_t = CONTINUATIONS, value_parser = clap::value_parser!(u32).range(1..))]
+    pub(crate) branches: u32,
+    /// Print the tables of properties and faults, more steps of a failure, and whole lists and collections.
     #[arg(long, short)]
     pub(crate) verbose: bool,
     #[command(flatten)]
@@ -391,6 +397,24 @@ pub(crate) struct ReplayArgs {
     /// Write the logs, files and core files of real programs, and the history of their workload, into this folder.
     #[arg(long, value_name = "DIR", hide = !cfg!(feature = "programs"))]
     pub(crate) out: Option<PathBuf>,
+}
+
+#[derive(Debug, ClapArgs)]
+#[group(multiple = false, conflicts_with_all = ["format", "quiet", "grep", "state", "core", "out"])]
+pub(crate) struct QuestionArgs {
+    /// Print all processes at this virtual time: their states, timers and unsynced writes, the messages on their way, and the
+    /// faults in force.
+    #[arg(long, value_name = "TIME")]
+    pub(crate) at: Option<Duration>,
+    /// Print the steps that change this field of a process's state: term, or log.commit. --node, --from and --until select some.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) field: Option<String>,
+    /// Print the steps that led to the event with this number.
+    #[arg(long, value_name = "EVENT")]
+    pub(crate) cause: Option<u64>,
+    /// Continue the run from this virtual time with other random choices, and print how many continuations fail.
+    #[arg(long, value_name = "TIME")]
+    pub(crate) branch: Option<Duration>,
 }
 
 #[derive(Debug, ClapArgs)]

@@ -48,7 +48,13 @@ pub(crate) fn compare(program: &Program, args: &CompareArgs, io: &mut Io) -> Cli
                 io.fail(Exit::Usage, &error);
             }
         }
-        match write_report(out, "compare.json", &json, Ok(vec![details.page(&compared)]), io) {
+        match write_report(
+            out,
+            "compare.json",
+            &json,
+            Ok(vec![details.page(&compared, &program.version)]),
+            io,
+        ) {
             Ok(page) => io.print_report_path(&page),
             Err(error) => io.fail(Exit::Usage, &error),
         }
@@ -256,10 +262,9 @@ fn run_comparison(
         Some(format!("{}: {}", row.name, runs.doubt(&named.scenario, &row.sum)?))
     });
     let doubts = compared.doubts().into_iter().chain(of_runs).collect();
-    Ok((
-        compared,
-        ComparisonDetails { doubts, notes, distributions, has_own_faults: !shares_faults },
-    ))
+    let title = scenarios.first().map(|(_, it)| it.scenario.title.clone()).unwrap_or_default();
+    let has_own_faults = !shares_faults;
+    Ok((compared, ComparisonDetails { doubts, notes, distributions, has_own_faults, title }))
 }
 
 /// Explains why a row cannot be compared with the others.

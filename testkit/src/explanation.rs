@@ -2,6 +2,7 @@
 
 use crate::failures::known_as;
 use crate::interrupts::is_interrupted;
+use crate::questions::answers;
 use interregnum_core::Fingerprint;
 use interregnum_reports::documents::{self, ReportFile};
 use interregnum_reports::failure::InvestigatedFailure;
@@ -100,6 +101,11 @@ pub(crate) fn explain(
         );
         evidence = describe_evidence(&nodes, saved);
     }
+    let explained = failure.explained_reduction();
+    let answers = match explained {
+        Some(reduced) => answers(system, &reduced.scenario, &reduced.outcome),
+        None => answers(system, scenario, failed),
+    };
     let InvestigatedFailure { run, explanation, reduced, .. } = failure;
     // `#[should_panic(expected = ...)]` must find each phrase, wherever a row would break.
     let style = TerminalStyle::PLAIN.unwrapped();
@@ -108,6 +114,7 @@ pub(crate) fn explain(
         message +=
             &format!("  To reduce it further, set {}={}.\n", Effort::VARIABLE, effort.raised());
     }
+    message += &answers;
     summary.add_explanations([explanation]);
     let reduced = reduced.map(|reduced| to_formatted_json(&reduced.scenario));
     let reduced = reduced.map(|text| ReportFile { path: REDUCED_FILE.to_owned(), text });

@@ -107,6 +107,7 @@ mod interrupts;
 mod kinds;
 mod members;
 mod programs;
+mod questions;
 mod reply_checks;
 mod requests;
 mod resolution;

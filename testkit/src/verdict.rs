@@ -73,6 +73,9 @@ impl<M: Machine> Simulation<M> {
     /// | `INTERREGNUM_BUG=none` | runs only the sound version |
     /// | `INTERREGNUM_SCALE` | multiplies the number of seeds, or the time |
     /// | `INTERREGNUM_REDUCTION=400%` | gives the reduction of a failure four times the work; `0%` explains the run as it is |
+    /// | `INTERREGNUM_AT=2.5s` | after a failure, prints all processes at this time of the explained run |
+    /// | `INTERREGNUM_FIELD=term` | prints the steps of that run that change this field |
+    /// | `INTERREGNUM_CAUSE=812` | prints the steps that led to this event |
     /// | `INTERREGNUM_LOG` | prints the logs of programs in the first run |
     /// | `INTERREGNUM_CALLS=1` | saves the system calls of real programs beside their logs, after a failure |
     ///
@@ -145,7 +148,7 @@ impl<M: Machine> Simulation<M> {
 }
 
 /// Returns an environment variable. Some pipelines can only empty one, and not unset it.
-fn variable(name: &str) -> Option<String> {
+pub(crate) fn variable(name: &str) -> Option<String> {
     Some(env::var_os(name)?.to_string_lossy().into_owned()).filter(|text| !text.is_empty())
 }
 

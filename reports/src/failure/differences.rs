@@ -1,6 +1,6 @@
 //! Finds the fields in which the last state of a process differs from those of its peers.
 
-use super::steps::Steps;
+use crate::steps::Steps;
 use crate::story::debug_tree::{Change, changes};
 
 /// The most earlier changes of a process among which the origin of a field is searched.
@@ -28,7 +28,7 @@ impl<'t> Differences<'t> {
         for peer in steps.peers_of(process) {
             let Some(theirs) = state_of(peer) else { continue };
             peers.push(peer);
-            for change in changes(theirs, own) {
+            for change in changes(theirs, own).into_iter().filter(Change::has_path) {
                 match counted.iter_mut().find(|(known, _)| *known == change) {
                     Some((_, count)) => *count += 1,
                     // A field with the name of its own node is no difference.
@@ -37,7 +37,7 @@ impl<'t> Differences<'t> {
                 }
             }
         }
-        // If a clause of a description is new, each peer may have another one in its place.
+        // An item that only the process has must be missing in all its peers.
         counted.retain(|(change, count)| match change.sides() {
             ["", _] => *count == peers.len(),
             _ => 2 * count > peers.len(),

@@ -1,8 +1,8 @@
 //! Places the evidence of a failure at the steps that it is about.
 
-use super::wording::Narrator;
 use crate::formatting::{format_count, format_time};
-use crate::story::debug_tree::outline;
+use crate::steps::wording::Narrator;
+use crate::story::debug_tree::{contrasted, outline};
 use crate::story::values::{names_in, round_times, sentence};
 use interregnum_core::NodeId;
 use interregnum_sim::campaign::recording::FailureTrace;
@@ -59,11 +59,19 @@ impl PlacedEvidence {
         };
         let pieces =
             pieces.enumerate().filter(|(_, (evidence, _))| !states.contains(&evidence.what));
+        let mut texts = Vec::from_iter(violation.evidence.iter().map(|it| it.what.clone()));
+        // Two long values would both be cut before the field in which they differ.
+        for number in 1..texts.len() {
+            if let Some(pair) = contrasted(&texts[number - 1], &texts[number]) {
+                texts[number - 1..=number].clone_from_slice(&pair);
+            }
+        }
         let pieces = pieces.map(|(number, (evidence, step))| {
+            let what = &texts[number];
             // The evidence of a node is mostly its state. The evidence of a client may say which node it has asked.
             let (node, words) = match evidence.node {
-                Some(node) => (format!(" {}", nodes.of_node(NodeId(node))), evidence.what.clone()),
-                None => (String::new(), nodes.translate(&evidence.what)),
+                Some(node) => (format!(" {}", nodes.of_node(NodeId(node))), what.clone()),
+                None => (String::new(), nodes.translate(what)),
             };
             let named = trace.evidence_lines.get(number).copied().flatten();
             let is_printed = |line: &TracedEvent| Some(line.line) == named && line.is_silent();

@@ -2,7 +2,6 @@
 //!
 //! It is stored beside its run. Results that lack it are explained from their recordings.
 
-use super::activities::whole_values;
 use super::evidence::{PlacedEvidence, last_lines};
 use super::fault_list;
 use super::habits::Habits;
@@ -10,16 +9,16 @@ use super::kept_run::KeptRun;
 use super::losses;
 use super::moments::{FailureStory, MachineFacts, nodes_of};
 use super::ranking::{Origin, Scope, rank};
-use super::steps::Steps;
-use super::suspects::Signs;
-use super::wait_chain::WaitChain;
-use super::wording::{Narrator, StepStyle};
+use super::suspects::Circumstances;
 use crate::formatting::{format_count, format_number};
+use crate::steps::Steps;
+use crate::steps::activities::whole_values;
+use crate::steps::wording::{Narrator, StepStyle};
 use crate::story::debug_tree::outline;
 use crate::story::node_names::Names;
 pub use crate::story::node_names::NodeNames;
 use crate::story::values::{names_in, quoted_words_in, sentence};
-use crate::story::words::{Words, calm_began_ns};
+use crate::story::words::{Words, calm_began_ns, unhealed_nodes};
 use crate::story::{Moment, Story};
 use interregnum_core::NodeSet;
 use interregnum_sim::campaign::investigation::{Repetition, RunSource};
@@ -65,7 +64,7 @@ pub struct Explanation {
     pub faults: Vec<String>,
     /// The steps that led to the failure, oldest first.
     pub steps: Vec<Step>,
-    /// Evidence that belongs to no step. For a failure of liveness, also the oldest open call and each state.
+    /// Evidence that belongs to no step. For a failure of liveness, also the open call and a line for each process.
     pub leads: Vec<String>,
     /// For a hang of programs: their tasks and threads that wait, and what is left open on their connections.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -294,7 +293,7 @@ impl Explanation {
             usual_lines: background.usual_lines.as_ref(),
         };
         let (story, offers) = match &background.chronicle {
-            Some(chronicle) => Story::with_offers(outcome, chronicle, nodes),
+            Some(chronicle) => Story::with_offers(outcome, chronicle, nodes, None),
             None => (Story { seed: outcome.seed, ..Story::default() }, Vec::new()),
         };
         let hang = offers.iter().rfind(|offer| offer.begins_hang && is_stall);
@@ -310,22 +309,24 @@ impl Explanation {
             .unwrap_or_default();
         let is_brief = trace.limits().is_brief;
         let mut evidence = PlacedEvidence::of(violation, !is_stall && !is_brief, &narrator, trace);
-        let leaders = story.leaders_at(outcome, violation.at_ns);
         let habits = stall.as_ref();
-        let chain = habits
-            .filter(|_| is_brief && outcome.last_outage().is_some())
-            .and_then(|it| WaitChain::of(&steps, it, narrator.oldest_open_call(), leaders));
-        let signs = Signs {
+        let failed_call = evidence.steps().into_iter().rfind(|index| {
+            let call = steps.all[*index].first().call();
+            is_stall && call.is_some_and(|id| !steps.replies.contains_key(&id))
+        });
+        let open_call = failed_call.or_else(|| narrator.oldest_open_call()).filter(|_| is_stall);
+        let unhealed = if is_stall { unhealed_nodes(outcome) } else { NodeSet::EMPTY };
+        let circumstances = Circumstances {
             steps: &steps,
-            trace,
-            outcome,
-            violation,
-            leaders,
             habits,
-            chain: chain.as_ref(),
+            failed_call,
+            named: nodes_of(violation),
+            leaders: story.leaders_at(outcome, violation.at_ns),
+            hit: trace.faults.iter().filter(|it| it.has_effect).map(|it| it.nodes).collect(),
+            unhealed,
         };
         let lacks_steps = is_stall || evidence.had_states;
-        let suspects = if is_brief && lacks_steps { signs.suspects() } else { Vec::new() };
+        let suspects = if is_brief && lacks_steps { circumstances.suspects() } else { Vec::new() };
         let cycle = outcome.cycle_of_transactions();
         if !cycle.is_empty() {
             // Only the evidence says which reply belongs to which transaction of the cycle.
@@ -345,16 +346,15 @@ impl Explanation {
             nodes: &violation.nodes,
             stall: habits,
             suspects: suspects.iter().map(|suspect| suspect.process).collect(),
-            key_steps: signs.key_steps(&suspects),
+            key_steps: circumstances.key_steps(&suspects),
             keys: &narrator.names,
             usual_lines: background.usual_lines.as_ref(),
             last_actions: waits.iter().filter_map(|wait| wait.step).collect(),
             unserved_since_ns: (is_stall && outage.lasted_ns > 0).then_some(outage.at_ns),
         };
-        let open_call =
-            if is_stall && origin.steps.is_empty() { narrator.oldest_open_call() } else { None };
+        let first_step = open_call.filter(|_| origin.steps.is_empty());
         origin.steps.retain(|step| Some(*step) != failing);
-        origin.steps.extend(failing.or(open_call));
+        origin.steps.extend(failing.or(first_step));
         let limits = trace.limits();
         let max_steps = if is_stall { limits.max_steps_of_stall } else { limits.max_steps };
         let ranking =
@@ -384,15 +384,11 @@ impl Explanation {
         for line in &violation.last_lines {
             explanation.leads.push(line.describe(&|node| nodes.of_node(node)));
         }
-        if let Some(habits) = habits {
-            explanation.leads.extend(narrator.describe_open_call());
-            explanation
-                .leads
-                .extend(chain.iter().flat_map(|it| narrator.describe_chain(it, habits)));
-        }
-        for (place, suspect) in suspects.iter().enumerate() {
-            explanation.leads.extend(narrator.describe_suspect(suspect, place, habits));
-        }
+        explanation.leads.extend(open_call.map(|call| narrator.describe_open_call(call)));
+        explanation.leads.extend(match habits {
+            Some(habits) if !is_brief => narrator.describe_programs(habits, unhealed),
+            _ => narrator.describe_machines(&suspects, habits, unhealed),
+        });
         if matches!(outcome.observed, Observed::Panicked(_))
             && let Some(step) = failing
             && let Some(before) = steps.all[step].before
@@ -405,9 +401,6 @@ impl Explanation {
         }
         explanation.leads.extend(describe_rare_paths(outcome));
         let notes = explanation.leads[evidence_count..].to_vec();
-        if is_stall || !suspects.is_empty() {
-            explanation.leads.extend(narrator.describe_others(outcome, &suspects, habits));
-        }
         explanation.is_told_by_story = is_brief && !explanation.steps.is_empty();
         let tells_servers = background.is_of_servers && background.chronicle.is_some();
         if explanation.is_told_by_story || tells_servers {
@@ -434,7 +427,10 @@ impl Explanation {
                     folds,
                     notes: &notes,
                 };
-                explanation.story = Some(story.tell_machines(&facts));
+                let mut story = story.tell_machines(&facts);
+                let times = Vec::from_iter(story.moments.iter().map(|moment| moment.at_ns));
+                story.set_states(all_names, times.iter().map(|it| (*it, steps.processes_at(*it))));
+                explanation.story = Some(story);
             } else {
                 let last_words = story.last_words().unwrap_or_default();
                 explanation.story = Some(story.tell_servers(&explanation.sentence, &waits));
@@ -480,8 +476,7 @@ impl Explanation {
 
     /// Returns the name that the story has for a process of the steps.
     pub(crate) fn name_of(&self, process: &str) -> String {
-        let parts = Vec::from_iter(self.story.iter().flat_map(|it| &it.parts).map(String::as_str));
-        Names { nodes: &self.node_names, parts: &parts }.of_actor(process)
+        self.story.as_ref().unwrap_or(&Story::default()).name_of(&self.node_names, process)
     }
 
     /// Returns the run that the steps belong to.

@@ -1,6 +1,6 @@
 //! Compares what each process does at the end of a stall with what it did before. A stall is something that no longer happens.
 
-use super::steps::{Steps, TraceStep};
+use crate::steps::{Steps, TraceStep};
 use crate::story::values::tokens;
 use interregnum_sim::cluster::event::EventKind as Kind;
 use interregnum_sim::record::traced::TracedEvent;
@@ -96,14 +96,23 @@ pub(super) fn is_effect(line: &TracedEvent) -> bool {
 
 /// A step that a process makes again and again at the end.
 pub(super) struct Repetition {
-    /// Their number since the stall has begun, and the first and the last of them.
+    /// Their number since the stall has begun, and the first of them.
     pub(super) count: usize,
     pub(super) first: usize,
-    pub(super) last: usize,
+    /// A late one, if possible with whole states.
+    pub(super) example: usize,
     /// True if no process made such steps nearly as often before the stall.
     pub(super) is_new: bool,
-    /// True if no other process repeats it.
-    pub(super) is_unique: bool,
+    /// True if the process puts nothing out.
+    pub(super) is_mute: bool,
+}
+
+impl Repetition {
+    /// Returns true if the process keeps getting a message to which it does not react, unlike before the stall.
+    pub(super) fn is_ignored_message(&self, steps: &Steps<'_>) -> bool {
+        let is_message = matches!(steps.all[self.example].kind, Kind::Delivered | Kind::Noticed);
+        is_message && self.is_new && self.is_mute
+    }
 }
 
 /// Something that a process used to do, and no longer does.
@@ -121,8 +130,6 @@ pub(super) struct OwnHabits {
     /// The most telling come first in both lists.
     pub(super) repetitions: Vec<Repetition>,
     pub(super) lost: Vec<LostHabit>,
-    /// The timers and records that all its peers have and it has never had, and what they all still send.
-    pub(super) missing: Vec<Action>,
 }
 
 /// The habits of all processes.
@@ -164,18 +171,13 @@ impl<'t> Habits<'t> {
         habits.find_repetitions(steps, &all);
         for process in all.actions.keys().filter(|name| !steps.is_program(name)) {
             let lost = habits.lost_by(steps, &all.actions[process]);
-            let missing = habits.missing_in(steps, &all, process);
-            let own = habits.by_process.entry(process).or_default();
-            own.missing = missing;
-            own.missing.retain(|action| lost.iter().all(|habit| habit.action != *action));
-            own.lost = lost;
+            habits.by_process.entry(process).or_default().lost = lost;
         }
         habits
     }
 
     pub(super) fn of_process(&self, process: &str) -> &OwnHabits {
-        static NONE: OwnHabits =
-            OwnHabits { repetitions: Vec::new(), lost: Vec::new(), missing: Vec::new() };
+        static NONE: OwnHabits = OwnHabits { repetitions: Vec::new(), lost: Vec::new() };
         self.by_process.get(process).unwrap_or(&NONE)
     }
 
@@ -185,34 +187,33 @@ impl<'t> Habits<'t> {
         let whole = steps.all.iter().find(|step| step.first().line >= steps.complete_from);
         let late_from_ns = self.late_ns.max(whole.map_or(0, |step| step.first().at_ns));
         let late_length_ns = steps.failed_at_ns.saturating_sub(late_from_ns);
-        for by_process in all.patterns.values() {
+        for (pattern, by_process) in &all.patterns {
             let before = |own: &Vec<usize>| own.partition_point(|it| at(*it) <= self.onset_ns);
             let late =
                 |own: &Vec<usize>| own.len() - own.partition_point(|it| at(*it) < late_from_ns);
             let usual_count = by_process.values().map(before).max().unwrap_or(0);
-            let repeater_count = by_process.values().filter(|own| late(own) > 1).count();
             let repeats = |own: &Vec<usize>| late(own) > 1 && own.len() >= MIN_HABIT;
             for (process, own) in by_process.iter().filter(|(_, own)| repeats(own)) {
                 let since = &own[before(own).min(own.len() - 1)..];
                 let is_more_frequent = late(own) as u128 * u128::from(early_ns)
                     > NEW_FACTOR * usual_count as u128 * u128::from(late_length_ns);
                 let is_new = usual_count == 0 || is_more_frequent;
+                let whole = since.iter().rfind(|it| steps.all[**it].whole_states().is_some());
                 self.by_process.entry(process).or_default().repetitions.push(Repetition {
                     count: since.len(),
                     first: since[0],
-                    last: own[own.len() - 1],
+                    example: whole.copied().unwrap_or(own[own.len() - 1]),
                     is_new,
-                    is_unique: repeater_count == 1,
+                    is_mute: pattern.effects.is_empty(),
                 });
                 self.repeats.extend(if is_new { &since[1..] } else { own });
             }
         }
         for own in self.by_process.values_mut() {
             own.repetitions.sort_by_key(|it| {
-                let step = &steps.all[it.last];
-                let is_idle_timer = step.kind == Kind::Fired && step.lines.len() == 1;
-                let is_news = it.is_new && !is_idle_timer;
-                Reverse((is_news, it.is_unique, !step.is_of_lower_layer(), it.count))
+                let step = &steps.all[it.example];
+                let is_own_layer = !step.is_of_lower_layer();
+                Reverse((it.is_new, step.kind != Kind::Called, is_own_layer, it.count))
             });
         }
     }
@@ -251,31 +252,5 @@ impl<'t> Habits<'t> {
             Reverse((is_own_doing, !steps.all[it.last].is_of_lower_layer(), it.count))
         });
         lost
-    }
-
-    fn missing_in(&self, steps: &Steps<'t>, all: &Occurrences<'t>, process: &str) -> Vec<Action> {
-        let peers = steps.peers_of(process);
-        let peers = Vec::from_iter(peers.iter().filter_map(|peer| all.actions.get(peer)));
-        let is_late = |indices: &Vec<usize>| {
-            indices.last().is_some_and(|last| steps.all[*last].first().at_ns >= self.late_ns)
-        };
-        let mut missing = Vec::new();
-        for action in peers.iter().take(1).flat_map(|actions| actions.keys()) {
-            let own = all.actions[process].get(action);
-            let mut theirs = peers.iter().map(|actions| actions.get(action));
-            let is_habit = |indices: &Vec<usize>| indices.len() >= MIN_HABIT;
-            let is_missing = match action.kind {
-                Kind::Written => own.is_none() && theirs.all(|it| it.is_some_and(is_habit)),
-                Kind::Sent | Kind::Notified | Kind::Fired => {
-                    !own.is_some_and(is_late)
-                        && theirs.all(|it| it.is_some_and(|it| is_habit(it) && is_late(it)))
-                }
-                _ => false,
-            };
-            if is_missing {
-                missing.push(action.clone());
-            }
-        }
-        missing
     }
 }

@@ -1,7 +1,7 @@
 //! Says what the power failures of real programs have taken, and why a file system may do that.
 
-use super::steps::{Steps, TraceStep};
 use crate::formatting::{format_count, printable, printable_text};
+use crate::steps::{Steps, TraceStep};
 use interregnum_sim::campaign::recording::{FailureTrace, LogKind};
 use interregnum_sim::cluster::event::{CrashCause, EventKind as Kind};
 use interregnum_sim::outcome::Violation;

@@ -1,13 +1,12 @@
 //! The one way from the examination of a failed run to its explanation. The simulator has made the runs.
 //!
 //! ```text
-//! Examination -> FailureTrace -> steps -> habits, wait_chain, differences -> suspects -> ranking -> moments -> Explanation
+//! Examination -> FailureTrace -> Steps -> habits, differences -> suspects -> ranking -> moments -> Explanation
 //! ```
 //!
-//! `wording`, `activities`, `standstill` and `waits` make the sentences.
+//! `standstill` and `waits` say where the processes stand. `breach` does that for a run that has only broken a limit.
 
-mod activities;
-mod connections;
+pub(crate) mod breach;
 mod differences;
 mod evidence;
 pub mod explanation;
@@ -18,11 +17,8 @@ mod losses;
 mod moments;
 mod ranking;
 mod standstill;
-mod steps;
 mod suspects;
-mod wait_chain;
 mod waits;
-mod wording;
 
 pub use crate::story::debug_tree::outline;
 
@@ -87,11 +83,11 @@ impl<'r> InvestigatedFailure<'r> {
     ) -> Self {
         let Examination { system, scenario, reduction, recording, odds, subject } = examination;
         run.recording = recording.or(run.recording.take());
-        if !odds.is_empty() {
-            run.odds = odds;
-        }
         let mut explanation = match (subject, &reduction) {
             (Subject::Original(repetition), _) => {
+                if !odds.is_empty() {
+                    run.odds = odds;
+                }
                 Explanation::of_original(system, scenario, run, repetition)
             }
             (Subject::Reduced { repetition, recording, seeds }, Some(Ok(reduced))) => {
@@ -100,6 +96,7 @@ impl<'r> InvestigatedFailure<'r> {
                 let mut small =
                     KeptRun::new(outcome, run.judgement.clone(), command.unwrap_or_default());
                 small.recording = recording;
+                small.odds = odds;
                 let explanation =
                     Explanation::of_reduced(system, reduced, small, repetition, seeds);
                 Explanation { seed: run.outcome.seed, ..explanation }

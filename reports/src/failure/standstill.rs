@@ -1,35 +1,36 @@
-//! Says where a failed run stands: who waits for whom, what the suspects no longer do, and what they do in its place.
+//! Says where each process stands at a failure. Of the suspects, it also says what they no longer do, and what they do in its place.
 
 use super::habits::{Action, Habits, LostHabit, Repetition};
-use super::steps::{Process, Steps};
 use super::suspects::Suspect;
-use super::wait_chain::{Link, WaitChain, late_steps};
-use super::wording::{MAX_TIMERS, Narrator, StepStyle, client};
 use crate::formatting::format_count;
+use crate::steps::wording::{MAX_TIMERS, Narrator, client};
+use crate::steps::{Process, Steps};
 use crate::story::debug_tree::{self, outline, with_all_fields};
-use crate::story::node_names::node_in;
+use crate::story::node_names::{fold_runs_of_nodes, node_in, part_in};
 use crate::story::values::{cut, round_times, with_closed_brackets};
 use crate::story::words::time;
-use interregnum_core::Span;
+use interregnum_core::{NodeSet, Span};
 use interregnum_sim::cluster::event::{Client, EventKind as Kind};
-use interregnum_sim::outcome::Outcome;
+use interregnum_sim::record::traced::TracedEvent;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The most processes besides the suspects whose states are given.
-const MAX_PROCESSES: usize = 7;
-/// The most repeated steps of the first suspect, or of all programs together. The second suspect gets half as many.
-const MAX_REPEATED: usize = 4;
+/// The most lines for the processes besides the suspects. If there are more, similar ones share a line.
+const MAX_OTHERS: usize = 6;
+/// The most repeated steps of the first suspect, or of all programs together. The second suspect gets one less.
+const MAX_REPEATED: usize = 3;
 /// The most actions in one sentence.
 const MAX_ACTIONS: usize = 4;
-/// The most characters of the state of the first suspect. The second gets half as many, and so does each other sentence.
-const MAX_STATE_CHARS: usize = 340;
+/// The most characters of the state of a suspect, of that of another process, and of each other part of a sentence.
+const MAX_STATE_CHARS: usize = 260;
+const MAX_OTHER_STATE_CHARS: usize = 120;
+const MAX_PART_CHARS: usize = 130;
 
 impl Narrator<'_, '_> {
-    /// Returns the step of the oldest call that a running process has not answered, unless its client has got a later answer. The
+    /// Returns the step of the oldest call that a running process has not answered, if no client was served since. The
     /// operator's calls need no reply.
     pub(super) fn oldest_open_call(&self) -> Option<usize> {
-        let Steps { all, calls, replies, .. } = self.steps;
+        let Steps { all, calls, replies, served_at_ns, failed_at_ns, .. } = self.steps;
         let stops =
             (0..).zip(all).filter(|(_, step)| step.has(Kind::Crashed) || step.has(Kind::Halted));
         let last_stops: BTreeMap<_, _> = stops.map(|(index, step)| (step.actor(), index)).collect();
@@ -38,120 +39,82 @@ impl Narrator<'_, '_> {
             last_answered.get(&Client::of(**id)) < Some(id) && Client::of(**id) != Client::OPERATOR
         });
         let received = open.map(|(_, call)| *call).filter(|call| all[*call].kind == Kind::Called);
-        let received = received.filter(|call| all[*call].first().at_ns < self.steps.failed_at_ns);
+        let period = served_at_ns.unwrap_or(0)..*failed_at_ns;
+        let received = received.filter(|call| period.contains(&all[*call].first().at_ns));
         received.filter(|call| last_stops.get(all[*call].actor()) < Some(call)).min()
     }
 
-    pub(super) fn describe_open_call(&self) -> Option<String> {
-        let step = &self.steps.all[self.oldest_open_call()?];
-        let known =
-            if self.steps.complete_from > 0 { " from the last part of the run" } else { "" };
+    pub(super) fn describe_open_call(&self, call: usize) -> String {
+        let step = &self.steps.all[call];
         let line = step.first();
-        let mut text = format!(
-            "The oldest open call{known} is {}'s {}, at {} since {}.",
+        round_times(&format!(
+            "{} has not answered {}'s {} since {}.",
+            self.nodes.of_actor(step.actor()),
             client(line),
             self.value(line.value()),
-            self.nodes.of_actor(step.actor()),
             Span::nanos(line.at_ns)
-        );
-        let id = line.call()?;
-        let later =
-            self.steps.calls.keys().filter(|it| **it > id && Client::of(**it) == Client::of(id));
-        match later.count() as u64 {
-            0 => {}
-            count => {
-                text += &format!(
-                    " The client has given it up, and has no answer to {} either.",
-                    format_count(count, "later call")
-                )
-            }
-        }
-        Some(round_times(&text))
+        ))
     }
 
-    /// Says for whom the clients wait, and which replies they get meanwhile.
-    pub(super) fn describe_chain(&self, chain: &WaitChain<'_>, habits: &Habits<'_>) -> Vec<String> {
-        let mut sentences = Vec::new();
-        if !chain.links.is_empty() {
-            let mut words = format!("Clients wait for {}", self.nodes.of_actor(chain.first));
-            for (link, process) in &chain.links {
-                let next = self.nodes.of_actor(process);
-                words += &match link {
-                    Link::Refers => format!(", which refers them to {next}"),
-                    Link::Sends(action) => {
-                        format!(", which keeps sending {} to {next}", noun(action))
-                    }
-                };
-            }
-            let is_down = self.steps.processes[chain.end()].is_down();
-            sentences.push(words + if is_down { ", which is down." } else { "." });
-        }
-        let mut repliers = BTreeMap::<_, BTreeSet<_>>::new();
-        for step in late_steps(self.steps, habits) {
-            for line in step.lines.iter().filter(|line| line.kind == Kind::Replied) {
-                repliers.entry(Action::of(line)).or_default().insert(step.actor());
-            }
-        }
-        let mut replies = Vec::new();
-        for (action, processes) in repliers.iter().take(MAX_ACTIONS) {
-            let names = processes.iter().take(MAX_ACTIONS).map(|name| self.nodes.of_actor(name));
-            replies.push(format!("{} from {}", noun(action), Vec::from_iter(names).join(", ")));
-        }
-        if !replies.is_empty() {
-            sentences.push(format!("In the end, clients get {}.", replies.join(", and ")));
-        }
-        sentences
-    }
-
-    /// Describes the suspect at this place among all. `habits` is `None` unless the run has stalled.
-    pub(super) fn describe_suspect(
+    /// Describes the suspects, and in a stall all other processes too.
+    pub(super) fn describe_machines(
         &self,
-        suspect: &Suspect<'_>,
-        place: usize,
+        suspects: &[Suspect<'_>],
         habits: Option<&Habits<'_>>,
+        unhealed: NodeSet,
     ) -> Vec<String> {
-        let name = self.nodes.of_actor(suspect.process);
-        let process = &self.steps.processes[suspect.process];
-        let max_chars = MAX_STATE_CHARS / (place + 1);
-        let mut lines = Vec::from_iter(self.describe_state(suspect.process, habits, max_chars));
-        let differences = &suspect.differences;
-        if !differences.changes.is_empty() && (place == 0 || differences.is_odd()) {
-            let peers = Vec::from_iter(differences.peers.iter().map(|it| self.nodes.of_actor(it)));
-            let fields = debug_tree::describe(&differences.changes, &self.names);
-            let fields = self.readable(&fields, self.steps.all[process.latest].first());
-            let fields = with_closed_brackets(cut(&fields, MAX_STATE_CHARS / 2, &self.names));
-            let peers = peers.join(", ");
-            lines.push(format!("{name} differs from {peers} (their value → its own): {fields}"));
-        }
-        let Some(own) = habits.map(|habits| habits.of_process(suspect.process)) else {
-            return lines;
-        };
-        lines.extend(self.describe_lost_habits(&name, &own.lost));
-        if !own.missing.is_empty() {
-            lines.push(format!("{name} is the only one that never {}.", list(&own.missing)));
-        }
-        let mut has_call = false;
-        let is_telling = |it: &&Repetition| {
-            let step = &self.steps.all[it.last];
-            let is_dull = match step.kind {
-                Kind::Fired => step.lines.len() == 1 && step.fields.is_empty(),
-                Kind::Called => std::mem::replace(&mut has_call, true),
-                _ => false,
+        let mut lines = Vec::new();
+        for (place, suspect) in suspects.iter().enumerate() {
+            let name = self.nodes.of_actor(suspect.process);
+            let state = self.state_of(suspect.process, MAX_STATE_CHARS);
+            match habits {
+                Some(_) => lines.push(format!("{name} {}{state}", self.activity(suspect.process))),
+                None => lines.extend(state.strip_prefix(':').map(|it| format!("{name} has{it}"))),
+            }
+            if suspect.differences.is_odd() || place == 0 && habits.is_none() {
+                lines.extend(self.describe_differences(suspect));
+            }
+            let Some(own) = habits.map(|habits| habits.of_process(suspect.process)) else {
+                continue;
             };
-            (it.is_new || it.is_unique || step.kind == Kind::Called) && !is_dull
-        };
-        for repetition in own.repetitions.iter().filter(is_telling).take(MAX_REPEATED / (place + 1))
-        {
-            lines.push(self.describe_repetition(repetition));
+            lines.extend(self.describe_lost_habits(&name, &own.lost));
+            let is_telling = |it: &&Repetition| {
+                let step = &self.steps.all[it.example];
+                let is_idle =
+                    step.kind == Kind::Fired && it.is_mute && self.change(step).is_empty();
+                // All processes refuse clients in a stall, so one example is enough.
+                it.is_new && !is_idle && (place == 0 || step.kind != Kind::Called)
+            };
+            let telling = own.repetitions.iter().filter(is_telling).take(MAX_REPEATED - place);
+            lines.extend(telling.map(|repetition| self.describe_repetition(repetition)));
+        }
+        if habits.is_some() {
+            lines.extend(self.describe_others(suspects, unhealed));
         }
         lines
+    }
+
+    fn describe_differences(
+        &self,
+        Suspect { process, differences, .. }: &Suspect<'_>,
+    ) -> Option<String> {
+        differences.changes.first()?;
+        let peers = Vec::from_iter(differences.peers.iter().map(|it| self.nodes.of_actor(it)));
+        let fields = debug_tree::describe(&differences.changes, &self.names);
+        let fields = self.readable(&fields, self.latest_line(process));
+        Some(format!(
+            "{} differs from {} (their value → its own): {}",
+            self.nodes.of_actor(process),
+            peers.join(", "),
+            with_closed_brackets(cut(&fields, MAX_PART_CHARS, &self.names))
+        ))
     }
 
     fn describe_lost_habits(&self, name: &str, lost: &[LostHabit]) -> Option<String> {
         let first = lost.first()?;
         let actions = Vec::from_iter(lost.iter().map(|habit| habit.action.clone()));
         let latest = lost.iter().take(MAX_ACTIONS).map(|habit| habit.last).max()?;
-        let since = time(self.steps.all[latest].first().at_ns);
+        let since = time(self.steps.all[latest].last_ns());
         let mut words = format!("{name} no longer {} since {since}", list(&actions));
         if let Some(cause) = &first.remaining_cause {
             words += &format!(", although it still {} {}", cause.verb(), noun(cause));
@@ -160,91 +123,123 @@ impl Narrator<'_, '_> {
     }
 
     fn describe_repetition(&self, repetition: &Repetition) -> String {
-        let step = &self.steps.all[repetition.last];
-        let mut style = if step.is_of_program { StepStyle::WHOLE } else { StepStyle::BRIEF };
-        style.max_chars = if step.is_of_program { style.max_chars } else { MAX_STATE_CHARS / 2 };
-        let mut what = self.describe(repetition.last, style);
-        let change = self.readable(&self.change(step), step.first());
-        if !change.is_empty() {
-            let change = with_closed_brackets(cut(&change, MAX_STATE_CHARS / 4, &self.names));
-            what += &format!("  [{change}]");
-        }
+        let name = self.nodes.of_actor(self.steps.all[repetition.example].actor());
         let count = format_count(repetition.count as u64, "time");
-        format!("{} repeats {count} a step like: {what}", self.nodes.of_actor(step.actor()))
+        let since = time(self.steps.all[repetition.first].first().at_ns);
+        let what = self.describe_with_change(repetition.example, MAX_PART_CHARS);
+        format!("{name}, {count} since {since}: {what}")
     }
 
-    /// Gives the states of the processes that are no suspects, and what the programs among them repeat.
-    pub(super) fn describe_others(
-        &self,
-        outcome: &Outcome,
-        suspects: &[Suspect<'_>],
-        habits: Option<&Habits<'_>>,
-    ) -> Vec<String> {
-        let healed = outcome.calm.as_ref().and_then(|calm| calm.healed.as_ref());
-        let named = outcome.violation.as_ref().map_or(&[][..], |violation| &violation.nodes);
-        let is_among = |nodes: &[u8], name| node_in(name).is_some_and(|it| nodes.contains(&it.0));
-        let is_healed = |name| healed.is_none_or(|healed| is_among(healed, name));
-        let called = self.oldest_open_call().map(|call| self.steps.all[call].actor());
+    /// Gives each process that is no suspect a line. The story already tells which ones are down.
+    fn describe_others(&self, suspects: &[Suspect<'_>], unhealed: NodeSet) -> Vec<String> {
+        let mut others = Vec::new();
+        for (name, process) in &self.steps.processes {
+            let is_healed = node_in(name).is_some_and(|node| !unhealed.contains(node));
+            if is_healed && !process.is_down() && suspects.iter().all(|it| it.process != *name) {
+                others.push(*name);
+            }
+        }
+        let mut groups = BTreeMap::<_, Vec<&str>>::new();
+        for name in &others {
+            let own = (others.len() <= MAX_OTHERS).then_some(*name);
+            let message = self.last_message(name).map(Action::of);
+            groups
+                .entry((part_in(name), own, self.timers_of(name), message))
+                .or_default()
+                .push(name);
+        }
+        let mut groups = Vec::from_iter(groups.into_values());
+        // The process that is unlike the others is the interesting one.
+        groups.sort_by_key(Vec::len);
+        let mut lines = Vec::new();
+        for group in groups.iter().take(MAX_OTHERS) {
+            let names = Vec::from_iter(group.iter().map(|name| self.nodes.of_actor(name)));
+            let mut line = format!("{} {}", names[0], self.activity(group[0]));
+            line += &self.state_of(group[0], MAX_OTHER_STATE_CHARS);
+            if names.len() > 1 {
+                line += &format!(" (much like {})", fold_runs_of_nodes(&names[1..].join(", ")));
+            }
+            lines.push(line);
+        }
+        let hidden: usize = groups.iter().skip(MAX_OTHERS).map(Vec::len).sum();
+        lines.extend((hidden > 0).then(|| format!("Further processes that run: {hidden}.")));
+        lines
+    }
+
+    fn latest_line(&self, process: &str) -> &TracedEvent {
+        self.steps.all[self.steps.processes[process].latest].first()
+    }
+
+    fn last_message(&self, process: &str) -> Option<&TracedEvent> {
+        let own = self.steps.all.iter().rev().filter(|step| step.actor() == process);
+        let mut lines = own.flat_map(|step| step.lines.iter().rev().copied());
+        lines.find(|line| matches!(line.kind, Kind::Sent | Kind::Notified) && !line.is_silent())
+    }
+
+    /// Returns the names of the armed timers.
+    fn timers_of(&self, process: &str) -> Vec<String> {
+        let timers = self.steps.processes[process].end.into_iter().flat_map(|end| &end.timers);
+        let name =
+            |timer: &str| if timer == "()" { "its timer".to_owned() } else { self.value(timer) };
+        timers.take(MAX_TIMERS).map(|(timer, _)| name(timer)).collect()
+    }
+
+    /// Says whether a process will wake by itself, and what it has sent last.
+    fn activity(&self, name: &str) -> String {
+        let process = &self.steps.processes[name];
+        let failed_at_ns = self.steps.failed_at_ns;
+        let mut timers = Vec::new();
+        for (timer, due_ns) in process.end.iter().flat_map(|end| &end.timers).take(MAX_TIMERS) {
+            timers.push(self.timer(timer, due_ns.saturating_sub(failed_at_ns)));
+        }
+        let mut words = match process.condition {
+            Some(Kind::Paused) => "is paused".to_owned(),
+            _ if process.end.is_none() => "has made no step lately".to_owned(),
+            _ if timers.is_empty() => "has no timer".to_owned(),
+            _ => round_times(&format!("has armed {}", timers.join(", "))),
+        };
+        if let Some(message) = self.last_message(name) {
+            let (action, at) = (Action::of(message), time(message.at_ns));
+            words += &format!(", and last sent {} at {at}", noun(&action));
+        }
+        words
+    }
+
+    /// Returns a colon and the state, unless the trace lacks it or it says nothing.
+    fn state_of(&self, name: &str, max_chars: usize) -> String {
+        let Some(end) = self.steps.processes[name].end.filter(|end| end.state != "()") else {
+            return String::new();
+        };
+        let state = with_all_fields(&end.state, max_chars, &self.names);
+        format!(": {}", self.readable(&state, self.latest_line(name)))
+    }
+
+    /// Gives the conditions of the processes of a stall with programs, and what those repeat.
+    pub(super) fn describe_programs(&self, habits: &Habits<'_>, unhealed: NodeSet) -> Vec<String> {
+        let is_healed = |name| node_in(name).is_none_or(|node| !unhealed.contains(node));
         let mut names = Vec::from_iter(self.steps.processes.keys().copied());
-        names.retain(|name| suspects.iter().all(|suspect| suspect.process != *name));
-        names
-            .sort_by_key(|name| (!is_healed(name), called != Some(name) && !is_among(named, name)));
-        let more = names.drain(names.len().min(MAX_PROCESSES)..).count();
+        names.sort_by_key(|name| !is_healed(name));
         let mut lines = Vec::new();
         let mut shapes = BTreeSet::new();
-        for name in names {
-            let state = self.describe_state(name, habits, 2 * MAX_STATE_CHARS);
+        for name in names.iter().copied().take(MAX_OTHERS + 1) {
             let label = if is_healed(name) { "" } else { " (not healed)" };
-            lines.extend(state.map(|state| state + label));
-            let is_told = is_healed(name) && self.steps.is_program(name);
-            let Some(habits) = habits.filter(|_| is_told) else { continue };
+            let condition = condition_of_program(&self.steps.processes[name]);
+            let subject = self.nodes.of_actor(name);
+            lines.extend(condition.map(|it| round_times(&format!("{subject} {it}{label}"))));
+            if !is_healed(name) || !self.steps.is_program(name) {
+                continue;
+            }
             let mut repetitions = Vec::from_iter(&habits.of_process(name).repetitions);
-            repetitions.sort_by_key(|it| Reverse((it.count, it.last)));
+            repetitions.sort_by_key(|it| Reverse((it.count, it.example)));
             for repetition in &repetitions {
-                let step = &self.steps.all[repetition.last];
+                let step = &self.steps.all[repetition.example];
                 let is_dull = step.is_formality() && repetitions.len() > 1;
-                if !is_dull && shapes.len() < MAX_REPEATED && shapes.insert(step.shape) {
+                if !is_dull && shapes.len() <= MAX_REPEATED && shapes.insert(step.shape) {
                     lines.push(self.describe_repetition(repetition));
                 }
             }
         }
-        if more > 0 {
-            lines.push(format!("… {more} more"));
-        }
         lines
-    }
-
-    /// Returns `None` if the trace lacks the state. The timers matter only in a stall.
-    fn describe_state(
-        &self,
-        name: &str,
-        habits: Option<&Habits<'_>>,
-        max_chars: usize,
-    ) -> Option<String> {
-        let process = &self.steps.processes[name];
-        let shown_name = self.nodes.of_actor(name);
-        if self.steps.is_program(name) || process.is_down() {
-            return Some(round_times(&format!("{shown_name} {}", condition_of_program(process)?)));
-        }
-        let latest = self.steps.all[process.latest].first();
-        let end = process.end?;
-        let state = self.readable(&with_all_fields(&end.state, max_chars, &self.names), latest);
-        let Some(habits) = habits else {
-            return (state != "()").then(|| format!("{shown_name} has the state {state}"));
-        };
-        let activity = match process.condition {
-            Some(Kind::Paused) => "is paused, and ".to_owned(),
-            _ if habits.of_process(name).repetitions.is_empty() => {
-                format!("made its last step at {}, and ", time(latest.at_ns))
-            }
-            _ => String::new(),
-        };
-        let mut timers = Vec::new();
-        for (timer, due_ns) in end.timers.iter().take(MAX_TIMERS) {
-            timers.push(self.timer(timer, due_ns.saturating_sub(self.steps.failed_at_ns)));
-        }
-        let timers = if timers.is_empty() { "no timer".to_owned() } else { timers.join(", ") };
-        Some(round_times(&format!("{shown_name} {activity}has armed {timers}: {state}")))
     }
 }
 

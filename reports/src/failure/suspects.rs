@@ -1,134 +1,129 @@
-//! Finds the processes that an explanation of state machines is about, if its failure has no steps as evidence.
+//! Finds the processes that owe the next step, if a failure has no steps as evidence.
 //!
-//! Each sign of guilt gives a process some points. No sign proves anything, so the explanation shows the two best.
+//! No sign proves anything. So an explanation gives each process a line, and more to those with the most signs.
 
 use super::differences::Differences;
 use super::habits::Habits;
-use super::steps::Steps;
-use super::wait_chain::WaitChain;
+use crate::steps::Steps;
 use crate::story::node_names::node_in;
-use crate::story::values::tokens;
-use interregnum_core::{NodeId, NodeSet};
-use interregnum_sim::campaign::recording::FailureTrace;
+use interregnum_core::NodeSet;
 use interregnum_sim::cluster::event::EventKind as Kind;
-use interregnum_sim::outcome::{Outcome, Violation};
 use std::cmp::Reverse;
 
 const MAX_SUSPECTS: usize = 2;
-/// Only so many processes, those with the most points, are compared with their peers.
+/// Only so many processes, those with the most signs, are compared with their peers.
 const MAX_COMPARED: usize = 12;
-/// The most steps of each kind that are shown for the first suspect. The second gets half as many.
-const MAX_KEY_STEPS: usize = 2;
+
+/// A fact that points to a process, the strongest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Sign {
+    HoldsFailedCall,
+    /// It still gets an input, and has stopped what it used to do then.
+    NoLongerReacts,
+    /// Its timers used to wake it, and now it has none.
+    HasFallenAsleep,
+    IgnoresMessages,
+    IsNamedByFailure,
+    /// Its peers agree on a field in which it differs.
+    IsOdd,
+    Leads,
+    WasHitByFault,
+}
 
 /// A process that may be at fault.
 pub(super) struct Suspect<'t> {
     pub(super) process: &'t str,
     pub(super) differences: Differences<'t>,
-    points: i32,
+    signs: Vec<Sign>,
 }
 
-/// The facts that point to a process.
-pub(super) struct Signs<'s, 't> {
+/// The facts from which the signs follow.
+pub(super) struct Circumstances<'s, 't> {
     pub(super) steps: &'s Steps<'t>,
-    pub(super) trace: &'t FailureTrace,
-    pub(super) outcome: &'s Outcome,
-    pub(super) violation: &'s Violation,
-    /// The nodes that have a role at the failure.
-    pub(super) leaders: NodeSet,
-    /// Both are `None` unless the run has stalled.
+    /// `None` unless the run has stalled.
     pub(super) habits: Option<&'s Habits<'t>>,
-    pub(super) chain: Option<&'s WaitChain<'t>>,
+    /// The step that has received the call about which the failure is.
+    pub(super) failed_call: Option<usize>,
+    pub(super) named: NodeSet,
+    pub(super) leaders: NodeSet,
+    /// The nodes of each fault that had an effect.
+    pub(super) hit: Vec<NodeSet>,
+    /// The nodes that the calm phase does not heal owe nothing.
+    pub(super) unhealed: NodeSet,
 }
 
-impl<'t> Signs<'_, 't> {
+impl<'t> Circumstances<'_, 't> {
     /// Returns the likeliest first.
     pub(super) fn suspects(&self) -> Vec<Suspect<'t>> {
-        let mut suspects = Vec::new();
+        let mut running = Vec::new();
         for (process, state) in &self.steps.processes {
-            if let Some(node) = node_in(process)
-                && !state.is_down()
-            {
-                let points = self.points_of_node(node) + self.points_of_process(process);
-                suspects.push(Suspect { process, differences: Differences::default(), points });
+            if node_in(process).is_some_and(|it| !self.unhealed.contains(it)) && !state.is_down() {
+                running.push(*process);
             }
         }
-        suspects.sort_by_key(|suspect| Reverse(suspect.points));
+        let all_nodes = NodeSet::from_iter(running.iter().filter_map(|process| node_in(process)));
+        let mut suspects = Vec::new();
+        for process in running {
+            let signs = self.signs_of(process, all_nodes);
+            suspects.push(Suspect { process, differences: Differences::default(), signs });
+        }
+        let order = |suspect: &Suspect<'_>| (Reverse(suspect.signs.len()), suspect.signs.clone());
+        suspects.sort_by_key(order);
         suspects.truncate(MAX_COMPARED);
         for suspect in &mut suspects {
             suspect.differences = Differences::of(self.steps, suspect.process);
+            suspect.signs.extend(suspect.differences.is_odd().then_some(Sign::IsOdd));
+            suspect.signs.sort_unstable();
         }
-        // If each process is odd in some field, that says little.
-        let odd_count = suspects.iter().filter(|it| it.differences.is_odd()).count();
-        for suspect in suspects.iter_mut().filter(|it| it.differences.is_odd()) {
-            suspect.points += if odd_count <= MAX_SUSPECTS { 3 } else { 1 };
+        suspects.sort_by_key(order);
+        if std::env::var_os("SIGNS").is_some() {
+            for s in &suspects {
+                eprintln!("SIGNS {} {:?}", s.process, s.signs);
+            }
         }
-        suspects.sort_by_key(|suspect| Reverse(suspect.points));
         suspects.truncate(MAX_SUSPECTS);
         suspects
     }
 
-    fn points_of_node(&self, node: NodeId) -> i32 {
-        let Self { steps, trace, outcome, violation, .. } = self;
-        let healed = outcome.calm.as_ref().and_then(|calm| calm.healed.as_ref());
-        let is_healed = |node: NodeId| healed.is_none_or(|healed| healed.contains(&node.0));
-        let mut running = NodeSet::EMPTY;
-        for (name, _) in steps.processes.iter().filter(|(_, process)| !process.is_down()) {
-            running =
-                running.union(node_in(name).into_iter().filter(|it| is_healed(*it)).collect());
-        }
-        // A check that names all nodes names none.
-        let names_all = running.iter().all(|it| violation.nodes.contains(&it.0));
-        let is_named = !names_all && violation.nodes.contains(&node.0);
-        let is_mentioned = tokens(violation.sentence()).any(|word| node_in(word) == Some(node));
-        let mut faults = trace.faults.iter().filter(|fault| fault.has_effect);
-        let is_hit = faults.any(|it| it.nodes.contains(node) && !running.is_subset(it.nodes));
-        let is_excused = self.habits.is_some() && !is_healed(node);
-        5 * i32::from(is_named) + 4 * i32::from(is_mentioned) + i32::from(is_hit)
-            - 3 * i32::from(is_excused)
-    }
-
-    fn points_of_process(&self, process: &str) -> i32 {
+    fn signs_of(&self, process: &str, all_nodes: NodeSet) -> Vec<Sign> {
         let steps = self.steps;
-        let started = steps.processes[process].started_in.map(|index| &steps.all[index]);
-        let has_restarted = started.is_some_and(|step| step.is_disturbance());
-        let leads = node_in(process).is_some_and(|node| self.leaders.contains(node));
-        let mut points = 2 * i32::from(has_restarted) + 2 * i32::from(leads);
-        let Some(habits) = self.habits else { return points };
-        let own = habits.of_process(process);
-        let breaks_off = own.lost.iter().any(|it| it.remaining_cause.is_some());
-        let has_lost_timer = own.lost.iter().any(|it| it.action.kind == Kind::Fired);
-        let lacks_timer = own.missing.iter().any(|action| action.kind == Kind::Fired);
-        points += 3 * i32::from(breaks_off) + 2 * i32::from(has_lost_timer || lacks_timer);
-        points += i32::from(!own.missing.is_empty());
-        points += 2 * i32::from(own.repetitions.iter().any(|it| it.is_new && it.is_unique));
-        points += i32::from(own.repetitions.iter().any(|it| it.is_new));
-        if let Some(chain) = self.chain {
-            let is_end = chain.end() == process && !chain.links.is_empty();
-            points += 3 * i32::from(is_end) + i32::from(chain.contains(process));
-        }
-        points
+        // What is true of all nodes points to none.
+        let is_among = |nodes: &NodeSet| {
+            node_in(process).is_some_and(|it| nodes.contains(it)) && !all_nodes.is_subset(*nodes)
+        };
+        let own = self.habits.map(|habits| habits.of_process(process));
+        let lost = own.map_or(&[][..], |own| &own.lost);
+        let repetitions = own.map_or(&[][..], |own| &own.repetitions);
+        let has_timer = steps.processes[process].end.is_none_or(|end| !end.timers.is_empty());
+        let has_woken = steps.all.iter().any(|it| it.kind == Kind::Fired && it.actor() == process);
+        let holder = self.failed_call.map(|call| steps.all[call].actor());
+        let signs = [
+            (Sign::HoldsFailedCall, holder == Some(process)),
+            (Sign::NoLongerReacts, lost.iter().any(|habit| habit.remaining_cause.is_some())),
+            (Sign::HasFallenAsleep, own.is_some() && has_woken && !has_timer),
+            (Sign::IgnoresMessages, repetitions.iter().any(|it| it.is_ignored_message(steps))),
+            (Sign::IsNamedByFailure, is_among(&self.named)),
+            (Sign::Leads, is_among(&self.leaders)),
+            (Sign::WasHitByFault, self.hit.iter().any(is_among)),
+        ];
+        signs.into_iter().filter(|(_, is_true)| *is_true).map(|(sign, _)| sign).collect()
     }
 
     /// Returns the steps that show how the suspects have come to their states, the most telling first.
     pub(super) fn key_steps(&self, suspects: &[Suspect<'t>]) -> Vec<usize> {
         let mut key_steps = Vec::new();
-        for (place, Suspect { process, differences, .. }) in suspects.iter().enumerate() {
-            let count = MAX_KEY_STEPS / (place + 1);
-            let mut origins = differences.origins(self.steps, process);
-            origins.retain(|index| self.habits.is_none_or(|it| !it.repeats.contains(index)));
-            key_steps.extend(origins.into_iter().take(count));
+        for Suspect { process, differences, .. } in suspects {
+            let is_repeat =
+                |index: &usize| self.habits.is_some_and(|it| it.repeats.contains(index));
+            let origins = differences.origins(self.steps, process);
+            key_steps.extend(origins.into_iter().find(|index| !is_repeat(index)));
             let Some(habits) = self.habits else { continue };
-            let own = habits.of_process(process);
-            key_steps.extend(own.lost.iter().take(count).map(|habit| habit.last));
-            let latest = self.steps.all.iter().enumerate().rev();
-            let changes = latest.filter(|(index, step)| {
-                step.actor() == *process
-                    && !step.fields.is_empty()
-                    && !habits.repeats.contains(index)
+            key_steps.extend(habits.of_process(process).lost.first().map(|habit| habit.last));
+            let last_change = (0..self.steps.all.len()).rev().find(|index| {
+                let step = &self.steps.all[*index];
+                step.actor() == *process && !step.fields.is_empty() && !is_repeat(index)
             });
-            key_steps.extend(changes.map(|(index, _)| index).take(1));
-            let news = own.repetitions.iter().filter(|it| it.is_new);
-            key_steps.extend(news.take(count / 2).map(|repetition| repetition.first));
+            key_steps.extend(last_change);
         }
         key_steps
     }

@@ -1,9 +1,9 @@
 //! Says who waits for what when programs hang: their tasks and threads, and what is left open on their connections.
 
-use super::activities::{LATE_NS, is_formality, name_of};
-use super::connections::End;
-use super::wording::Narrator;
 use crate::formatting::{format_count, printable_text};
+use crate::steps::activities::{LATE_NS, is_formality, name_of};
+use crate::steps::connections::End;
+use crate::steps::wording::Narrator;
 use crate::story::words::time;
 use interregnum_core::{Awaited, NodeId, ShortBytes, WaitingTask};
 use interregnum_sim::cluster::event::{CrashCause, EventKind as Kind};

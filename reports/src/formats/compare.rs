@@ -82,6 +82,8 @@ pub struct ComparisonDetails {
     pub distributions: Vec<Distributions>,
     /// True if the rows differ in their cluster, network or faults.
     pub has_own_faults: bool,
+    /// The title of the first scenario.
+    pub title: String,
 }
 
 impl ComparisonDetails {
@@ -183,9 +185,29 @@ impl ComparisonDetails {
 
     /// Returns the page. It links to the files of [`ComparisonResults::failures`].
     #[must_use]
-    pub fn page(&self, compared: &ComparisonResults) -> ReportFile {
-        let page = crate::html::html_page("Comparison", &page_body(compared, self));
+    pub fn page(&self, compared: &ComparisonResults, version: &str) -> ReportFile {
+        let title = format!("{} · compared", self.title);
+        let page = crate::html::html_page(&title, &page_body(compared, self, version));
         ReportFile::new("index.html", page)
+    }
+
+    /// Names the rows with the best and the worst median of the first measure.
+    fn answer(&self, compared: &ComparisonResults) -> Option<String> {
+        let measure = *self.measures().first()?;
+        let mut medians = Vec::new();
+        for (row, distributions) in compared.rows.iter().zip(&self.distributions) {
+            let own = distributions.0.iter().find(|it| it.title == measure.title);
+            medians.extend(own.map(|own| (own.percentile(50), &row.name)));
+        }
+        let [lowest, highest] = [medians.iter().min()?, medians.iter().max()?];
+        let [low, high] = [lowest, highest].map(|(median, _)| measure.format(*median));
+        Some(match low == high {
+            true => format!("{}: the median is {low} in each row.", measure.title),
+            false => format!(
+                "{}: the median is lowest for {}, at {low}, and highest for {}, at {high}.",
+                measure.title, lowest.1, highest.1
+            ),
+        })
     }
 }
 
@@ -413,26 +435,28 @@ fn failure_json(failure: &FailureReport) -> Value {
     json!({ "name": row, "seed": format!("{seed:#x}"), "why": why, "scenario": file.path })
 }
 
-fn page_body(compared: &ComparisonResults, details: &ComparisonDetails) -> Html {
+fn page_body(compared: &ComparisonResults, details: &ComparisonDetails, version: &str) -> Html {
     let (columns, rows) = compared.columns_and_cells(details);
     html! {
         main {
+            p.soft { "Interregnum " (version) " · " (details.title) }
             h1 {
                 @match &compared.setting {
                     Some(setting) => { "The same seeds, " (compared.rows.len()) " values of " code { (setting) } }
                     None => { "The same faults, " (compared.rows.len()) " systems" }
                 }
             }
-            p.soft { (with_code(&compared.describe_faults(details.has_own_faults))) ". " (compared.legend()) }
+            @if let Some(answer) = details.answer(compared) { p.sentence { (answer) } }
             @for note in details.notes_of_rows(compared) { p { (with_code(&note)) } }
             @for doubt in &details.doubts { p { b { "Inconclusive: " } (with_code(doubt)) "." } }
             (crate::html::table::plain(&columns, &rows))
+            p.soft { (with_code(&compared.describe_faults(details.has_own_faults))) ". " (compared.legend()) }
             (failures_list(&compared.failures()))
             div.measures { @for (measure, (columns, rows)) in details.measures().into_iter().zip(details.measure_tables(compared)) {
                 div {
                     h3 { (measure.title) }
                     (pictures::measure_by_row(compared, &details.distributions, measure))
-                    details { summary { "The figures" } (crate::html::table::plain(&columns, &rows)) }
+                    (crate::html::table::plain(&columns, &rows))
                 }
             } }
             @if compared.rows.iter().any(|row| !row.figures.is_empty()) {

@@ -154,6 +154,9 @@ fn shorten_story(story: &mut Story) {
         for (_, description) in &mut history.descriptions {
             shorten_name(description);
         }
+        for (_, state) in &mut history.states {
+            cut_text(state, MAX_TEXT_CHARS);
+        }
     }
 }
 

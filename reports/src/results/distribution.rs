@@ -182,10 +182,7 @@ impl Distributions {
             }
         }
         if !clauses.is_empty() {
-            notes.push(format!(
-                "When the measures ended at the calm phase, {}.",
-                clauses.join(", and ")
-            ));
+            notes.push(format!("When the measures ended, {}.", clauses.join(", and ")));
         }
         notes
     }

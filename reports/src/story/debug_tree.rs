@@ -1,7 +1,7 @@
 //! Reads `Debug` output as a tree, to compare and to shorten it. Any other text is a list of leaves.
 
 use super::values::{cut, names_in, readable, with_closed_brackets};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A value in more brackets than these is a leaf.
 const MAX_DEPTH: u32 = 24;
@@ -122,6 +122,82 @@ pub(crate) fn with_all_fields(text: &str, max_chars: usize, names: &BTreeSet<Str
 #[must_use]
 pub fn outline(state: &str) -> String {
     abridged(state, MAX_STATE_CHARS, &BTreeSet::new())
+}
+
+/// Returns the text of the outermost field with this path, such as `log.commit`. A path may skip fields.
+pub(crate) fn field<'t>(state: &'t str, path: &str) -> Option<&'t str> {
+    let mut value = state;
+    for name in path.split('.') {
+        let label = format!("{name}: ");
+        value = fields(value, &|text| text.contains(&label)).find(|(key, _)| *key == name)?.1;
+    }
+    Some(value)
+}
+
+/// Returns the keys and values at all depths of a text, the outermost first. Only the parts that `is_searched` are opened.
+pub(crate) fn fields<'t>(
+    text: &'t str,
+    is_searched: &dyn Fn(&str) -> bool,
+) -> impl Iterator<Item = (&'t str, &'t str)> {
+    let mut open = VecDeque::from([(text, 0)]);
+    std::iter::from_fn(move || {
+        loop {
+            let (item, depth) = open.pop_front()?;
+            let keyed = entry(item);
+            let inner = branch(keyed.map_or(item, |(_, value)| value), depth);
+            let inner = inner.into_iter().flat_map(|(.., items)| items);
+            open.extend(inner.filter(|item| is_searched(item)).map(|item| (item, depth + 1)));
+            if keyed.is_some() {
+                return keyed;
+            }
+        }
+    })
+}
+
+/// Spreads a value over rows of about `max_chars`, each with its depth. A collection keeps its last `kept` items.
+pub(crate) fn unfolded(text: &str, max_chars: usize, kept: usize) -> Vec<(usize, String)> {
+    let mut rows = Vec::new();
+    unfold(&pruned(text, kept, &BTreeSet::new(), 0), max_chars, 0, &mut rows);
+    rows
+}
+
+fn unfold(text: &str, max_chars: usize, depth: usize, rows: &mut Vec<(usize, String)>) {
+    let mut heads = String::new();
+    let mut rest = text;
+    while text.len() > max_chars
+        && let Some((head, _, items)) = branch(rest, u32::try_from(depth).unwrap_or(MAX_DEPTH))
+    {
+        heads += &format!("{} ", head.trim_end());
+        // A wrapper such as `Some` needs no row of its own.
+        if let [only] = items[..] {
+            rest = only;
+            continue;
+        }
+        rows.push((depth, heads.trim_end().to_owned()));
+        for item in items {
+            unfold(item, max_chars, depth + 1, rows);
+        }
+        return;
+    }
+    rows.push((depth, text.to_owned()));
+}
+
+/// If two long texts end with values of the same type, returns both with only the parts that differ.
+pub(crate) fn contrasted(one: &str, other: &str) -> Option<[String; 2]> {
+    let (head, other_head) = (branch(one, 0)?.0, branch(other, 0)?.0);
+    let type_name = head.trim_end().rsplit(' ').next()?;
+    let starts = [head, other_head].map(|it| it.trim_end().strip_suffix(type_name).map(str::len));
+    let found = changes(&one[starts[0]?..], &other[starts[1]?..]);
+    if one.len() <= MAX_SIDE_CHARS || found.iter().all(|change| change.path.is_empty()) {
+        return None;
+    }
+    Some([(head, 0), (other_head, 1)].map(|(head, side)| {
+        let parts = found.iter().take(MAX_SIMILAR).map(|change| match change.sides()[side] {
+            "" => format!("no {}", change.path),
+            value => format!("{}: {value}", change.path),
+        });
+        format!("{head}{{ {}, … }}", Vec::from_iter(parts).join(", "))
+    }))
 }
 
 /// A part of a state that differs. An added part has no old text, and a removed one no new text.
@@ -253,14 +329,13 @@ impl<'t> Change<'t> {
         [self.old, self.new]
     }
 
-    /// Returns true if this change has given the part of `difference` its new text. A clause of a description has no path.
+    /// Returns false for a clause of a description.
+    pub(crate) const fn has_path(&self) -> bool {
+        !self.path.is_empty()
+    }
+
+    /// Returns true if this change has given the field of `difference` its new text.
     pub(crate) fn explains(&self, difference: &Self) -> bool {
-        if self.path.is_empty() || difference.path.is_empty() {
-            return match difference.new {
-                "" => self.old == difference.old,
-                new => self.new == new,
-            };
-        }
         let is_within = |inner: &str, outer: &str| {
             inner.strip_prefix(outer).is_some_and(|it| it.is_empty() || it.starts_with(['.', '[']))
         };

@@ -15,7 +15,7 @@ pub(crate) fn ends_processes(traced: &TracedFault) -> bool {
 }
 
 /// Returns true for damage that is done at once.
-pub(super) fn is_instant(traced: &TracedFault) -> bool {
+pub(crate) fn is_instant(traced: &TracedFault) -> bool {
     let damages = traced.fault.chaos_kind().is_some_and(ChaosKind::damages_data);
     damages && traced.fault.lasts.is_none() && !ends_processes(traced)
 }

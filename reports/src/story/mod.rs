@@ -9,7 +9,9 @@
 //! | `words`, `node_names` | the words for faults, processes and roles, and the names of nodes |
 //! | `values`, `debug_tree`, `printed_lines` | the words for the values of a system, and for the lines of a program |
 //! | `scene` | the state of the cluster at one time |
+//! | `breach` | the wait that has broken a limit |
 
+mod breach;
 pub(crate) mod debug_tree;
 pub(crate) mod fault_kinds;
 pub(crate) mod node_names;
@@ -22,9 +24,12 @@ pub(crate) mod values;
 mod whole_run;
 pub(crate) mod words;
 
+pub(crate) use breach::Breach;
+
 use crate::formatting::format_time;
 use interregnum_core::{NodeId, NodeSet};
 use interregnum_sim::check::RoleLane;
+use interregnum_sim::measure::table::Topic;
 use interregnum_sim::outcome::{Outcome, as_hex};
 use interregnum_sim::record::chronicle::Chronicle;
 use node_names::{Names, NodeNames};
@@ -70,6 +75,9 @@ pub(crate) struct Story {
     /// The names of a node's processes, if it has several.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) parts: Vec<String>,
+    /// The longest wait, if the run has broken a limit on such waits.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) breach: Option<Breach>,
     /// The leaders, if the run has no lanes.
     #[serde(default, deserialize_with = "crate::migration::read_leaders")]
     pub(crate) leaders: Option<RoleLane>,
@@ -170,14 +178,20 @@ pub(crate) enum MomentKind {
 }
 
 impl Story {
-    /// Returns the story of a run, with at most [`MAX_MOMENTS`].
-    pub(crate) fn of(outcome: &Outcome, chronicle: &Chronicle, nodes: &NodeNames) -> Self {
-        let (story, offers) = Self::with_offers(outcome, chronicle, nodes);
+    /// Returns the story of a run, with at most [`MAX_MOMENTS`]. `broken` is the topic of a limit that the run has broken.
+    pub(crate) fn of(
+        outcome: &Outcome,
+        chronicle: &Chronicle,
+        nodes: &NodeNames,
+        broken: Option<Topic>,
+    ) -> Self {
+        let breach = broken.and_then(|topic| Breach::of(topic, outcome, chronicle));
+        let (story, offers) = Self::with_offers(outcome, chronicle, nodes, breach);
         story.with_whole_run(offers, outcome)
     }
 
     pub(crate) fn with_whole_run(self, mut offers: Vec<Offer<'_>>, outcome: &Outcome) -> Self {
-        rank_whole_run(&mut offers);
+        rank_whole_run(&mut offers, self.breach.as_ref());
         let last_ns = self.last_told_ns(outcome);
         let mut count = offers.len() as u64;
         // What a system says at the very end sums up the run.
@@ -213,11 +227,18 @@ impl Story {
         Names { nodes, parts: &parts }.in_clause(clause)
     }
 
+    /// Returns the name of a process or client of a trace.
+    pub(crate) fn name_of(&self, nodes: &NodeNames, process: &str) -> String {
+        let parts = Vec::from_iter(self.parts.iter().map(String::as_str));
+        Names { nodes, parts: &parts }.of_actor(process)
+    }
+
     /// Returns a story without moments, and all moments that it could have.
     pub(crate) fn with_offers<'c>(
         outcome: &Outcome,
         chronicle: &'c Chronicle,
         nodes: &NodeNames,
+        breach: Option<Breach>,
     ) -> (Self, Vec<Offer<'c>>) {
         let names = Names { nodes, parts: chronicle.parts };
         let words = Words { names, outcome, all_nodes: chronicle.nodes };
@@ -227,7 +248,7 @@ impl Story {
         }
         let (changes, histories) = processes::follow(chronicle, nodes, words::end_ns(outcome));
         let lanes = story.lanes(outcome);
-        let offers = whole_run::offers(words, chronicle, &changes, &lanes);
+        let offers = whole_run::offers(words, chronicle, &changes, &lanes, breach.as_ref());
         let involved = outcome.violation.as_ref().map_or(&[][..], |violation| &violation.nodes);
         let calm_ns = words::calm_began_ns(outcome).unwrap_or(u64::MAX);
         let faults = chronicle.faults.iter().filter(|it| it.has_effect && it.at_ns < calm_ns);
@@ -256,7 +277,7 @@ impl Story {
                 .notes
                 .push(format!("The run is long, so stops and starts before {from} are missing."));
         }
-        (story, offers)
+        (Self { breach, ..story }, offers)
     }
 
     /// Returns the lanes of the system's own roles. `outcome` is that of the story's run.
@@ -293,7 +314,7 @@ impl Story {
     #[cfg(feature = "command")]
     pub(crate) fn shortened(&self, room: usize, size: &dyn Fn(&Moment) -> usize) -> Vec<Moment> {
         let mut offers = Vec::from_iter(self.moments.iter().cloned().map(Offer::of));
-        rank_whole_run(&mut offers);
+        rank_whole_run(&mut offers, self.breach.as_ref());
         // A long series is easier to read as one moment than in parts.
         // The stories of earlier releases have no series, and tell the length of a fault only by its end.
         let has_series = self.moments.iter().any(|moment| moment.series.is_some());

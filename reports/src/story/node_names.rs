@@ -3,8 +3,8 @@
 //! Stored results and the sentences of checks have nodes only as text. The messages, states, notes and logs of the system under
 //! test never get other names, because `n1` may be a key or a field there.
 
-use super::values::tokens;
-use interregnum_core::{NodeId, ProcessId};
+use super::values::{readable, round_times, tokens, with_relative_times};
+use interregnum_core::{LocalTime, NodeId, ProcessId};
 use interregnum_sim::cluster::event::EventKind;
 use interregnum_sim::outcome::{Outcome, TraceLine, Violation};
 use interregnum_sim::outcome::{node_number, part_number, with_node_names};
@@ -137,6 +137,11 @@ impl<'n> Names<'n> {
             named += &if token.contains("/p") { self.of_actor(token) } else { token.to_owned() };
         }
         named
+    }
+
+    /// Makes a value of the system readable, and gives the readings of clocks as distances from `now`.
+    pub(crate) fn in_value(self, text: &str, now: Option<LocalTime>) -> String {
+        round_times(&self.with_processes(&with_relative_times(&readable(text), now)))
     }
 
     /// Names the nodes and processes in a clause of a system or a check. Sets of nodes lose their braces.

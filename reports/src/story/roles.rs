@@ -26,7 +26,8 @@ fn offer_of<'c>(lane: &RoleLane, term: &HolderTerm, at_ns: u64, what: String) ->
     Offer {
         nodes: nodes_of(term),
         names: names_in(&lane.name).chain(names_in(&term.full_name())).collect(),
-        pattern: lane.name.clone(),
+        // Only the terms of the same holder repeat each other.
+        pattern: format!("{} {}", lane.name, term.who),
         ..Offer::new(at_ns, MomentKind::Role, what)
     }
 }
@@ -104,7 +105,9 @@ fn offers_of_leaders<'c>(
     measured: Option<&Vec<Range<TrueTime>>>,
     causes: &Causes<'_, '_>,
 ) -> Vec<Offer<'c>> {
-    let end_ns = end_ns(words.outcome);
+    // After the end of a system's claims, its checks no longer follow the roles.
+    let claims_end = words.outcome.caveats.iter().find(|caveat| caveat.ends_claims);
+    let end_ns = end_ns(words.outcome).min(claims_end.map_or(u64::MAX, |caveat| caveat.at_ns));
     let until_ns = |term: &HolderTerm| term.ended.as_ref().map_or(end_ns, |it| end_ns.min(it.0));
     let gaps = BTreeMap::from_iter(vacancies(lane, end_ns));
     let mut offers = Vec::new();
@@ -155,6 +158,9 @@ fn offers_of_leaders<'c>(
         }
         let Some((at_ns, why)) = &term.ended else { continue };
         let Some(gap_end_ns) = gaps.get(at_ns) else { continue };
+        if claims_end.is_some() && *gap_end_ns >= end_ns {
+            continue;
+        }
         let gap_ns = gap_end_ns.min(&end_ns).saturating_sub(*at_ns);
         let what = format!("{} ({why})", words.term(lane, term, "no longer leads"));
         let mut offer = offer_of(lane, term, *at_ns, what);

@@ -1,17 +1,23 @@
 //! The state of the cluster at each time of a story: which nodes run, who has which role, and which links are cut.
 
 use super::Story;
+use super::debug_tree::with_all_fields;
 use super::fault_kinds::is_instant;
+use super::node_names::{Names, node_in};
+use super::values::readable;
 use super::words::calm_began_ns;
+use crate::formatting::format_length;
 use interregnum_core::{NodeId, NodeSet};
 use interregnum_sim::check::{HolderTerm, RoleLane};
 use interregnum_sim::outcome::Outcome;
 use interregnum_sim::record::chronicle::{Chronicle, Entry};
+use interregnum_sim::record::trace::StepEnd;
 use interregnum_sim::record::traced::TracedFault;
 use interregnum_sim::scenario::ChaosKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 /// The most nodes of a picture. More do not fit on the screen of a phone.
 pub(crate) const MAX_NODES: usize = 12;
@@ -21,6 +27,9 @@ const MAX_STOPPED_NODES: usize = 5;
 const MAX_INVOLVED_NODES: usize = 3;
 /// The most periods of [`other_periods`]. A time line has no room for more.
 const MAX_PERIODS: u64 = 500;
+/// The size of all states of a story, roughly, and the most characters of one.
+const MAX_STATE_BYTES: usize = 400_000;
+const MAX_STATE_CHARS: usize = 600;
 
 /// The condition of a node.
 #[derive(
@@ -63,6 +72,9 @@ pub(crate) struct NodeStates {
     pub(crate) conditions: Vec<(u64, Condition)>,
     /// The system's words for its state.
     pub(crate) descriptions: Vec<(u64, String)>,
+    /// The states and timers of its processes at the moments of the story, with a line for each. Empty if they are unknown.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) states: Vec<(u64, String)>,
 }
 
 impl NodeStates {
@@ -73,6 +85,7 @@ impl NodeStates {
             groups: String::new(),
             conditions: Vec::new(),
             descriptions: Vec::new(),
+            states: Vec::new(),
         }
     }
 
@@ -88,6 +101,10 @@ impl NodeStates {
         latest(&self.conditions, at_ns).copied().unwrap_or(Condition::Runs)
     }
 
+    pub(crate) fn state_at(&self, at_ns: u64) -> &str {
+        latest(&self.states, at_ns).map_or("", String::as_str)
+    }
+
     pub(crate) fn description_at(&self, at_ns: u64) -> &str {
         latest(&self.descriptions, at_ns).map_or("", String::as_str)
     }
@@ -99,6 +116,16 @@ pub(crate) type LinkChange = (u64, Vec<(u8, u8)>);
 fn latest<T>(changes: &[(u64, T)], at_ns: u64) -> Option<&T> {
     let count = changes.partition_point(|(from_ns, _)| *from_ns <= at_ns);
     changes[..count].last().map(|(_, value)| value)
+}
+
+/// Names the timers of a process, each with the time that is left at `now_ns`.
+pub(crate) fn describe_timers(process: &StepEnd, now_ns: u64) -> String {
+    let mut timers = Vec::new();
+    for (name, due_ns) in &process.timers {
+        let name = if name == "()" { "its timer".to_owned() } else { readable(name) };
+        timers.push(format!("{name} is due in {}", format_length(due_ns.saturating_sub(now_ns))));
+    }
+    if timers.is_empty() { "no timer is armed".to_owned() } else { timers.join(", ") }
 }
 
 /// Returns the lanes in which the role has moved to another node first.
@@ -188,6 +215,33 @@ pub(super) fn other_periods(outcome: &Outcome, faults: &[&TracedFault]) -> Vec<(
 }
 
 impl Story {
+    /// Takes the processes that are up at the times of the moments.
+    pub(crate) fn set_states<'e>(
+        &mut self,
+        names: Names<'_>,
+        snapshots: impl Iterator<Item = (u64, Vec<&'e StepEnd>)>,
+    ) {
+        for (at_ns, processes) in snapshots {
+            let share = MAX_STATE_BYTES / self.moments.len().max(1) / processes.len().max(1);
+            for history in &mut self.nodes {
+                let own = processes
+                    .iter()
+                    .filter(|it| node_in(&it.process) == Some(NodeId(history.node)));
+                let line = |end: &&StepEnd| {
+                    let state =
+                        with_all_fields(&end.state, share.min(MAX_STATE_CHARS), &BTreeSet::new());
+                    let (name, state) =
+                        (names.of_actor(&end.process), names.in_value(&state, end.clock));
+                    format!("{name}: {state}; {}", describe_timers(end, at_ns))
+                };
+                let lines = Vec::from_iter(own.map(line)).join("\n");
+                if history.state_at(at_ns) != lines {
+                    history.states.push((at_ns, lines));
+                }
+            }
+        }
+    }
+
     pub(crate) fn cut_links_at(&self, at_ns: u64) -> &[(u8, u8)] {
         latest(&self.links, at_ns).map_or(&[], Vec::as_slice)
     }

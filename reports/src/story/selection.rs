@@ -1,6 +1,6 @@
 //! Chooses the moments that fit into a number of rows. Passes and failures differ only in the ranks that they give.
 
-use super::{Moment, MomentKind, Repeats};
+use super::{Breach, Moment, MomentKind, Repeats};
 use interregnum_core::NodeSet;
 use interregnum_sim::record::traced::TracedFault;
 use std::cmp::Reverse;
@@ -125,7 +125,8 @@ fn repeats_by_series<'m>(moments: impl Iterator<Item = &'m Moment>) -> BTreeMap<
 }
 
 /// Ranks the moments of a run without a failure: the longest span, each fault once, the consequences, and last the repeats.
-pub(super) fn rank_whole_run(offers: &mut [Offer<'_>]) {
+/// What happens during a `breach` comes before all that.
+pub(super) fn rank_whole_run(offers: &mut [Offer<'_>], breach: Option<&Breach>) {
     let sizes = repeats_by_series(offers.iter().map(|offer| &offer.moment));
     let faults = offers.iter().filter(|offer| offer.moment.kind == MomentKind::Fault);
     let fault_count = BTreeSet::from_iter(faults.map(|offer| offer.moment.series)).len();
@@ -177,6 +178,16 @@ pub(super) fn rank_whole_run(offers: &mut [Offer<'_>]) {
     for index in results.into_values() {
         if offers[index].moment.series.is_none_or(|series| seen.insert(series)) {
             offers[index].raise_to(3);
+        }
+    }
+    let Some(breach) = breach else { return };
+    let mut seen = BTreeSet::new();
+    for offer in offers {
+        let Moment { at_ns, kind, series, .. } = offer.moment;
+        if breach.is_near(at_ns) && kind != MomentKind::Repair && seen.insert(series) {
+            offer.rank = Some(1);
+        } else if offer.rank != Some(REQUIRED) {
+            offer.rank = offer.rank.max(Some(2));
         }
     }
 }

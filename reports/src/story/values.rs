@@ -183,7 +183,10 @@ pub(crate) fn with_relative_times(text: &str, now: Option<LocalTime>) -> String 
             result = result + "@" + piece;
             continue;
         };
-        let until = ["until: ", "until "].into_iter().find(|word| result.ends_with(word));
+        // The two sides of a change need the name of their field.
+        let is_change = piece[token.len()..].starts_with(" →");
+        let until = ["until: ", "until "].into_iter().find(|it| result.ends_with(it) && !is_change);
+        let until = until.filter(|word| !result[..result.len() - word.len()].ends_with(['_', '.']));
         let now = now.filter(|now| now.0.abs_diff(reading) <= MAX_CLOCK_DISTANCE.as_nanos());
         let words = match now {
             None => format!("@{token}"),
@@ -316,6 +319,8 @@ mod tests {
         for (text, shown) in [
             ("Elected {until: @100002.98s}", "Elected {for another 2.98s}"),
             ("due @100001s, was @99999.5s", "due in 1s, was 500ms ago"),
+            ("lease.until: @100001s → @100002s", "lease.until: in 1s → in 2s"),
+            ("valid_until: @100001s", "valid_until: in 1s"),
             ("until @7s", "until @7s"),
             ("disk@n3 me@ @", "disk@n3 me@ @"),
         ] {

@@ -7,7 +7,7 @@ use super::processes::{ChangeKind, ProcessChange};
 use super::selection::{MAX_LISTED_FAULTS, Offer};
 use super::values::{names_in, readable, tokens};
 use super::words::{self, Words, calm_began_ns, end_ns};
-use super::{MomentKind, debug_tree, roles};
+use super::{Breach, MomentKind, debug_tree, roles};
 use crate::formatting::{abridged, format_length};
 use interregnum_core::{NodeSet, Span};
 use interregnum_sim::check::RoleLane;
@@ -82,6 +82,7 @@ pub(super) fn offers<'c>(
     chronicle: &'c Chronicle,
     changes: &[ProcessChange<'c>],
     lanes: &[&RoleLane],
+    breach: Option<&Breach>,
 ) -> Vec<Offer<'c>> {
     let end_ns = end_ns(words.outcome);
     let mut offers = fault_offers(words, chronicle);
@@ -96,8 +97,14 @@ pub(super) fn offers<'c>(
         offer.moment.fault = offer.fault.map(|traced| traced.number);
     }
     let causes = Causes(&offers);
-    let mut consequences = told_offers(words, chronicle, &causes);
+    let mut consequences = told_offers(words, chronicle, &causes, breach);
     consequences.extend(roles::offers(words, lanes, chronicle, &causes, &consequences));
+    if let Some(breach) = breach {
+        // The wait may be that of a lower layer.
+        let lower = Vec::from_iter(words.outcome.lanes.iter().filter(|it| it.is_of_lower_layer));
+        let terms = roles::offers(words, &lower, chronicle, &causes, &[]);
+        consequences.extend(terms.into_iter().filter(|it| breach.is_near(it.moment.at_ns)));
+    }
     consequences.extend(line_offers(words, chronicle, &causes));
     consequences.extend(outage_offers(words, &causes));
     consequences.retain(|offer| offer.moment.at_ns <= end_ns);
@@ -145,6 +152,9 @@ fn fault_offers<'c>(words: Words<'_>, chronicle: &'c Chronicle) -> Vec<Offer<'c>
                 offer.moment.what += &format!("; {}", words.cuts(&traced.cuts));
             }
         }
+        if words.outcome.violation.is_some() {
+            offer.moment.what += &words.lasting_faults(&chronicle.faults);
+        }
         offers.push(offer);
     }
     for traced in other_faults(words, chronicle) {
@@ -186,12 +196,13 @@ fn process_offer<'c>(words: Words<'_>, change: &ProcessChange<'c>) -> Offer<'c> 
     offer
 }
 
-/// Returns the moments that the system has told. Of the facts of a process, only those of a new kind count. Only a failure has the
-/// storyteller's details.
+/// Returns the moments that the system has told. Of the facts of a process, only those of a new kind count. Only a failure and a
+/// `breach` have the storyteller's details.
 fn told_offers<'c>(
     words: Words<'_>,
     chronicle: &Chronicle,
     causes: &Causes<'_, '_>,
+    breach: Option<&Breach>,
 ) -> Vec<Offer<'c>> {
     let mut offers = Vec::new();
     let mut add = |at_ns: u64, kind: MomentKind, subject: String, text: &str| {
@@ -225,8 +236,10 @@ fn told_offers<'c>(
             add(*at_ns, MomentKind::Claim, subject, &fact);
         }
     }
-    for (at_ns, text) in chronicle.details.iter().filter(|_| words.outcome.violation.is_some()) {
-        add(*at_ns, MomentKind::System, String::new(), &readable(text));
+    for (at_ns, text) in &chronicle.details {
+        if words.outcome.violation.is_some() || breach.is_some_and(|it| it.is_near(*at_ns)) {
+            add(*at_ns, MomentKind::System, String::new(), &readable(text));
+        }
     }
     offers
 }

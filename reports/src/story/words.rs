@@ -15,6 +15,7 @@ use interregnum_sim::run::latency::Outage;
 use interregnum_sim::scenario::{
     ChaosKind, Fault, FaultKind, Ratio, SeamSide, SocketFault, Target,
 };
+use std::collections::BTreeMap;
 
 /// If the calm phase heals more nodes, the others are listed.
 const MAX_LISTED_HEALED: u32 = 5;
@@ -30,6 +31,14 @@ pub(crate) struct Words<'w> {
 pub(crate) fn calm_began_ns(outcome: &Outcome) -> Option<u64> {
     let calm = outcome.highlights.iter().find(|it| it.kind == HighlightKind::Calm);
     calm.map(|calm| calm.at_ns)
+}
+
+/// Returns the nodes that keep their faults in the calm phase, and all numbers beyond the cluster.
+pub(crate) fn unhealed_nodes(outcome: &Outcome) -> NodeSet {
+    let Some(healed) = outcome.calm.as_ref().and_then(|calm| calm.healed.as_ref()) else {
+        return NodeSet::EMPTY;
+    };
+    NodeSet::first(NodeSet::CAPACITY).iter().filter(|node| !healed.contains(&node.0)).collect()
 }
 
 /// Returns the time of the failure, or else that of the end of the run.
@@ -117,9 +126,8 @@ impl Words<'_> {
         let TracedFault { at_ns, ended_at_ns, nodes, .. } = traced;
         let end_ns = end_ns(self.outcome);
         let has_calm = calm_began_ns(self.outcome).is_some_and(|calm_ns| calm_ns <= end_ns);
-        let healed = self.outcome.calm.as_ref().and_then(|calm| calm.healed.as_ref());
-        let is_unhealed =
-            healed.is_some_and(|healed| nodes.iter().all(|it| !healed.contains(&it.0)));
+        let keeping = nodes.intersection(unhealed_nodes(self.outcome));
+        let is_unhealed = !keeping.is_empty() && keeping == *nodes;
         match ended_at_ns.filter(|ended_ns| *ended_ns <= end_ns) {
             Some(ended_ns) if ended_ns > *at_ns => {
                 format!(", for {}", format_length(ended_ns - at_ns))
@@ -128,7 +136,13 @@ impl Words<'_> {
             None if has_calm && is_unhealed && ends_processes(traced) => {
                 ", which stays down".to_owned()
             }
-            None if has_calm && is_unhealed && !nodes.is_empty() => ", for good".to_owned(),
+            None if has_calm && is_unhealed => ", for good".to_owned(),
+            None if has_calm && !keeping.is_empty() => {
+                format!(
+                    ", until the faults end, and on {} for good",
+                    self.list(&keeping.into(), &[])
+                )
+            }
             None if has_calm => ", until the faults end".to_owned(),
             None if self.outcome.violation.is_some() => ", until the failure".to_owned(),
             _ => String::new(),
@@ -238,6 +252,22 @@ impl Words<'_> {
             words += &self.details(&traced.fault);
         }
         change.kind.reason().map_or(words.clone(), |reason| format!("{words}: {reason}"))
+    }
+
+    /// Lists the faults that the calm phase does not end, after a semicolon. Empty if there are none.
+    pub(super) fn lasting_faults(self, faults: &[TracedFault]) -> String {
+        let mut lasting = BTreeMap::<_, NodeSet>::new();
+        for traced in faults.iter().filter(|it| it.ended_at_ns.is_none() && it.change.is_none()) {
+            let keeping = traced.nodes.intersection(unhealed_nodes(self.outcome));
+            if traced.has_effect && !is_instant(traced) && !keeping.is_empty() {
+                let nodes = lasting.entry(kind_of(&traced.fault)).or_default();
+                *nodes = nodes.union(keeping);
+            }
+        }
+        let clause = |(kind, nodes): (String, NodeSet)| {
+            format!("; the {kind} stays on {}", self.list(&nodes.into(), &[]))
+        };
+        lasting.into_iter().map(clause).collect()
     }
 
     /// Says which nodes and links the calm phase heals, after a semicolon. Empty if it heals all.

@@ -212,6 +212,7 @@ pub(crate) fn read_trace_line(line: &TraceLine) -> Option<TracedEvent> {
         detail,
         value,
         sent_at: None,
+        is_service: false,
         has_bug: false,
         notes: Vec::new(),
         retold: None,

@@ -459,7 +459,11 @@ fn judge_count(
             judgement.doubt(Doubt::Firm, reason);
         }
         (Bound::AtMost, true) => {
-            let reason = format!("too many `{name}`: {count}, expected at most {amount}");
+            let is_time = Definition::of_count(name).is_some_and(|it| it.count_unit() > 1);
+            let reason = match is_time {
+                true => format!("`{name}` is {count}, expected at most {amount}"),
+                false => format!("too many `{name}`: {count}, expected at most {amount}"),
+            };
             judgement.fail(reason);
         }
         (Bound::AtLeast, false) => {}

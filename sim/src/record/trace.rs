@@ -6,7 +6,7 @@
 
 use crate::check::{EventName, View};
 use crate::cluster::clock::{ClockChange, TrueTime};
-use crate::cluster::event::{Client, Event, MessageId};
+use crate::cluster::event::{Client, Event, EventKind, MessageId};
 use crate::cluster::{Cluster, TraceMark};
 use crate::plan::CALM_FAULT;
 use crate::record::activities::{HeldActivities, Released};
@@ -14,7 +14,8 @@ use crate::record::traced::{Detail, PowerFailure, TraceLine, TracedEvent, Traced
 use crate::scenario::Members;
 use crate::system::Wording;
 use interregnum_core::{
-    Activity, CallId, Fingerprint, Machine, NodeId, NodeSet, ProcessId, Span, Volume, WaitingTask,
+    Activity, CallId, Fingerprint, LocalTime, Machine, NodeId, NodeSet, ProcessId, Span, Volume,
+    WaitingTask,
 };
 use litemap::LiteMap;
 use std::cell::Cell;
@@ -97,6 +98,19 @@ pub trait Recorder: Send {
     /// Takes the result of a step or a start. A process that has stopped in its step has none.
     fn take_step_end(&mut self, end: StepEnd) {}
 
+    /// Returns true if that result, or a snapshot, must have whole states. They may be thousands of times as long.
+    fn wants_whole_states(&self) -> bool {
+        false
+    }
+
+    /// Returns the next time for which the recorder wants a snapshot.
+    fn next_snapshot_at(&self) -> TrueTime {
+        TrueTime::NEVER
+    }
+
+    /// Takes all processes that are up, after the last event up to that time.
+    fn take_snapshot(&mut self, processes: Vec<StepEnd>) {}
+
     /// Returns a folder if the run must save the logs and files of its real programs there.
     fn evidence_folder(&self) -> Option<&Path> {
         None
@@ -121,8 +135,14 @@ pub struct StepEnd {
     pub process: String,
     /// Its state, as the system describes it.
     pub state: String,
+    /// The `Debug` text of its machine, if the recorder wants that.
+    pub whole_state: Option<String>,
     /// The armed timers, each with the virtual time at which it is due.
     pub timers: Vec<(String, u64)>,
+    /// The reading of its node's monotonic clock.
+    pub clock: Option<LocalTime>,
+    /// True if it is paused.
+    pub is_paused: bool,
 }
 
 impl<F: FnMut(TraceLine) + Send> Recorder for F {
@@ -151,6 +171,8 @@ pub(crate) struct RunPosition {
 pub(crate) struct Meaning<'m> {
     /// True if a crash is the operator's work.
     pub(crate) is_switching_off: bool,
+    /// True if an answer serves its client.
+    pub(crate) is_service: bool,
     /// Called only if the recorder wants the line.
     pub(crate) wording: &'m dyn Fn() -> Wording,
 }
@@ -301,6 +323,7 @@ impl<'r, M: Machine> Tracer<'r, M> {
             kind,
             detail,
             sent_at,
+            is_service: kind == EventKind::Answered && meaning.is_service,
             has_bug: false,
             notes: Vec::new(),
             retold: None,
@@ -355,21 +378,51 @@ impl<'r, M: Machine> Tracer<'r, M> {
             let held = self.held.release_all(process);
             self.pass_on(view.now(), process, held);
         }
-        let Some(machine) = view.machine(process) else { return };
-        if self.is_repeating() || !self.recorder.wants_step_end() {
-            return;
+        if !self.is_repeating()
+            && self.recorder.wants_step_end()
+            && let Some(end) = self.describe_process(view, cluster, process, due_at)
+        {
+            self.recorder.take_step_end(end);
         }
+    }
+
+    /// Gives the recorder the snapshots that it wants for the times before `now`, and returns the time of its next one.
+    pub(crate) fn take_snapshots(
+        &mut self,
+        now: TrueTime,
+        cluster: &Cluster<M>,
+        due_at: &dyn Fn(usize, usize) -> Option<TrueTime>,
+    ) -> TrueTime {
+        while self.recorder.next_snapshot_at() < now {
+            let view = View::new(cluster, self.recorder.next_snapshot_at());
+            let describe = |process| self.describe_process(view, cluster, process, due_at);
+            let processes = view.processes().filter_map(describe).collect();
+            self.recorder.take_snapshot(processes);
+        }
+        self.recorder.next_snapshot_at()
+    }
+
+    /// Returns `None` for a process that is down.
+    fn describe_process(
+        &self,
+        view: View<'_, M>,
+        cluster: &Cluster<M>,
+        process: ProcessId,
+        due_at: &dyn Fn(usize, usize) -> Option<TrueTime>,
+    ) -> Option<StepEnd> {
+        let process_index = cluster.process_index(process)?;
+        let machine = view.machine(process)?;
         let with_time =
             |(index, timer)| Some((format!("{timer:?}"), due_at(process_index, index)?.0));
-        let timers = cluster.armed_timers(process_index).filter_map(with_time).collect();
-        let process = process.to_string();
-        let state = (self.describe_state)(machine);
-        self.recorder.take_step_end(StepEnd {
+        Some(StepEnd {
             line_count: self.line_count,
-            process,
-            state,
-            timers,
-        });
+            process: process.to_string(),
+            state: (self.describe_state)(machine),
+            whole_state: self.recorder.wants_whole_states().then(|| format!("{machine:?}")),
+            timers: cluster.armed_timers(process_index).filter_map(with_time).collect(),
+            clock: Some(view.local_time(process.node)),
+            is_paused: view.is_paused(process),
+        })
     }
 
     /// Returns the state of the process that receives an input, if the state differs from the last one shown. Remembers

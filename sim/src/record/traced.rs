@@ -81,6 +81,8 @@ pub struct TracedEvent {
     pub detail: Option<Detail>,
     /// For an arrival, the time of its sending. A stored line has none.
     pub sent_at: Option<TrueTime>,
+    /// True for an answer that serves its client. A stored line does not tell.
+    pub is_service: bool,
     /// True if the planted bug has acted between this event and the next.
     pub has_bug: bool,
     /// What the machine has noted between this event and the next.

@@ -47,6 +47,7 @@ impl<S: System> Run<'_, S> {
         let now = self.timeline.time();
         self.measure_load();
         self.timeline.observers.end_measures(&self.cluster, now);
+        self.timeline.take_snapshots(&self.cluster, now.after(Span::nanos(1)));
         let mut measures = self.timeline.observers.take_measures();
         let mut seen = self.timeline.observers.take_observations(now);
         seen.tables.extend(traffic_table(self.cluster.traffic()));

@@ -152,6 +152,8 @@ struct Run<'r, S: System> {
     monitor: &'r dyn Monitor,
     /// True while workload code runs, so that a panic is attributed to it.
     is_workload_running: bool,
+    /// The first event after this time waits for a snapshot, if the recorder wants one.
+    next_snapshot_at: TrueTime,
     /// The seed that replaces `seed` at [`ScheduledEvent::Reseed`].
     later_seed: u64,
     /// True if the run saves the logs and files of real programs.
@@ -340,6 +342,7 @@ impl<'r, S: System> Run<'r, S> {
             work: WorkHistory::default(),
             monitor,
             is_workload_running: false,
+            next_snapshot_at: TrueTime::ZERO,
             later_seed: seed,
             collects_evidence: false,
             awaits_comparison: false,
@@ -415,6 +418,10 @@ impl<'r, S: System> Run<'r, S> {
                 self.report_progress();
             }
             self.events_left -= u64::from(event != ScheduledEvent::Tick);
+            let now = self.timeline.time();
+            if now > self.next_snapshot_at {
+                self.next_snapshot_at = self.timeline.take_snapshots(&self.cluster, now);
+            }
             if self.cluster.in_flight_count() > MAX_IN_FLIGHT {
                 return Ok(Some(self.describe_message_limit()));
             }

@@ -728,7 +728,11 @@ impl<'r, M: Machine> Observers<'r, M> {
         let position = RunPosition { event_count: event_number, now, fingerprint };
         let cause = take(&mut self.next_cause);
         let wording = || self.storyteller.as_ref().map_or(Wording::Plain, |it| it.wording(event));
-        let meaning = Meaning { is_switching_off: self.is_switching_off, wording: &wording };
+        let meaning = Meaning {
+            is_switching_off: self.is_switching_off,
+            is_service: self.answer.is_result(),
+            wording: &wording,
+        };
         tracer.report_bug(deviation_count);
         tracer.see(position, cause, cluster, event, meaning);
         self.latest_mark = tracer.latest_mark();

@@ -157,8 +157,8 @@ pub(super) fn reduce_finding(
     if is_interrupted() {
         return Ok(None);
     }
-    // The path is relative, so that the report can be moved.
-    failure.set_reduced_file(&Path::new(FINDINGS_FOLDER).join(&finding.id).join(SMALLEST_FILE));
+    // Like the command of the original run, this one works in the folder in which the campaign began.
+    failure.set_reduced_file(&finding_folder(plan, finding).join(SMALLEST_FILE));
     if system.profile().saves_evidence {
         let folder = finding_folder(plan, finding).join(NODES_FOLDER);
         let explained = failure.explained_reduction();

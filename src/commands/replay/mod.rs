@@ -3,6 +3,7 @@
 mod cores;
 mod inputs;
 mod nodes;
+mod questions;
 mod trace_printer;
 
 use crate::args::{DEFAULT_SEED, ReplayArgs, TraceFormat, default_seed};
@@ -21,10 +22,11 @@ use interregnum_reports::{
 use interregnum_sim::campaign::audit::load_without_bug;
 use interregnum_sim::campaign::investigation::Investigation;
 use interregnum_sim::campaign::recording::program_evidence::EvidenceRequest;
+use interregnum_sim::campaign::recording::trace_window;
 use interregnum_sim::campaign::{Seeds, run_checked};
 use interregnum_sim::check::common::REPEATABLE;
 use interregnum_sim::outcome::Outcome;
-use interregnum_sim::outcome::verdict::judge;
+use interregnum_sim::outcome::verdict::{Verdict, judge};
 use interregnum_sim::record::chronicle::Chronicle;
 use interregnum_sim::registry::{AnySystem, LoadedScenario};
 use interregnum_sim::run::monitor::Chronicler;
@@ -33,6 +35,7 @@ use interregnum_sim::run::panics::describe_panic;
 use interregnum_sim::scenario::replay_hash;
 use interregnum_sim::system::profile::PROGRAMS_SYSTEM;
 use nodes::{Nodes, SelectedNodes};
+use questions::AskedRun;
 use serde::Serialize;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -43,6 +46,10 @@ const VERDICT_FOLLOWS: &str = "the verdict that follows is that of the new run";
 /// Repeats the run of one seed.
 pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> CliResult {
     let path = args.path.display();
+    let selects_lines = args.from.is_some() || args.until.is_some() || !args.nodes.is_empty();
+    if args.steps && selects_lines && !args.question.is_asked() {
+        return Err("--steps prints the whole story, so omit --node, --from and --until".into());
+    }
     let mut loaded = input::load_scenario(program, &args.path, io).ok_or(CliError::PRINTED)?;
     if args.sound {
         let sound = without_planted_bug(program, &loaded);
@@ -66,9 +73,10 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> CliRe
     let system = program.registry.find(&loaded.scenario.system).ok_or(CliError::PRINTED)?;
     let nodes = Nodes::of(system, &loaded.scenario);
     let selected = nodes.select(&args.nodes)?;
+    let selected_ids = selected.ids.iter().copied().collect();
     let wanted_cores = cores::wanted_cores(args, system, &nodes)?;
     let monitor = ReplayMonitor {
-        progress: RunProgress::new(io, 1, args.quiet || !args.steps),
+        progress: RunProgress::new(io, 1, args.quiet || prints_trace(args)),
         is_output_unusable: AtomicBool::new(false),
     };
     let chronicler = Chronicler::new(&monitor);
@@ -90,6 +98,12 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> CliRe
                 ReplayedRun { loaded: &loaded, outcome: &outcome, chronicle: chronicle.as_ref() };
             let is_other_run = other_version.is_some()
                 || report_changed_files(args, system, &loaded, &outcome, io);
+            if args.question.is_asked() {
+                let asked = AskedRun { args, system, nodes: selected_ids, monitor: &monitor };
+                let exit = asked.answer(&loaded, &outcome, io)?;
+                let exit = difference(program, args, system, &outcome, io).unwrap_or(exit);
+                return Ok(if is_other_run { Exit::Usage } else { exit });
+            }
             let request = cores::request(args, &outcome, wanted_cores)?;
             let exit = print_result(program, args, run, &monitor.progress, request.as_ref(), io);
             if let Some(request) = request {
@@ -120,6 +134,10 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> CliRe
     }
 }
 
+fn prints_trace(args: &ReplayArgs) -> bool {
+    !args.steps && !args.question.is_asked()
+}
+
 /// Makes the run and prints its trace. Completes the document even if the run fails.
 fn trace_run(
     args: &ReplayArgs,
@@ -130,7 +148,7 @@ fn trace_run(
     chronicler: &Chronicler<'_>,
     io: &mut Io,
 ) -> TraceResult {
-    if args.steps {
+    if !prints_trace(args) {
         return catch_unwind(AssertUnwindSafe(|| loaded.prepared.run_until(seed, chronicler)));
     }
     let mut printer = TracePrinter::begin(args, nodes, io, &monitor.is_output_unusable);
@@ -284,6 +302,11 @@ fn print_result(
     if let Some(chronicle) = chronicle {
         summary.tell_story(chronicle);
     }
+    if system.profile().affords_further_runs {
+        summary.complete_story(false, &|outcome, window| {
+            trace_window(&*loaded.prepared, outcome, window, progress)
+        });
+    }
     let style = io.style();
     let mut investigation = Investigation::new(system, &loaded.scenario, progress);
     investigation.effort = args.reduction.effort;
@@ -296,7 +319,9 @@ fn print_result(
         io.print(&print(style, &summary));
     } else if args.steps {
         // The steps must belong to the same run as the saved files.
-        investigation.reduces = loaded.scenario.chaos.is_some() && evidence.is_none();
+        let is_unexpected = judgement.verdict == Verdict::Failed;
+        investigation.reduces =
+            is_unexpected && loaded.scenario.chaos.is_some() && evidence.is_none();
         let mut run = KeptRun::new(outcome.clone(), judgement, replay);
         let pool = rayon::ThreadPoolBuilder::new().build().ok();
         let mut investigation = investigation;
@@ -322,12 +347,20 @@ fn print_result(
             if args.quiet { "" } else { "\n" }
         ));
     }
-    match args.fingerprint.filter(|expected| *expected != outcome.fingerprint) {
-        Some(expected) if !is_unrepeatable(outcome) && !system.profile().reads_host_files => {
-            report_difference(program, outcome, expected, io)
-        }
-        _ => Exit::of_verdict(summary.verdict()),
-    }
+    difference(program, args, system, outcome, io).unwrap_or(Exit::of_verdict(summary.verdict()))
+}
+
+/// Reports if the run is not the expected one, unless that has another explanation.
+fn difference(
+    program: &Program,
+    args: &ReplayArgs,
+    system: &dyn AnySystem,
+    outcome: &Outcome,
+    io: &mut Io,
+) -> Option<Exit> {
+    let expected = args.fingerprint.filter(|expected| *expected != outcome.fingerprint)?;
+    let is_unexplained = !is_unrepeatable(outcome) && !system.profile().reads_host_files;
+    is_unexplained.then(|| report_difference(program, outcome, expected, io))
 }
 
 /// Reports that the fingerprint differs from the expected one. That is an internal error only if the version identifies

@@ -21,6 +21,8 @@ use interregnum_reports::{
     KeptRun, RunRecord, ScenarioSummary, format_count, format_time, shell_quoted, terminal,
 };
 use interregnum_sim::campaign::further_seeds::{find_expected_failure, needs_further_seed};
+use interregnum_sim::campaign::investigation::Investigation;
+use interregnum_sim::campaign::recording::trace_window;
 use interregnum_sim::campaign::{
     Campaign, CampaignEnd, RepeatedRuns, RunResult, Seeds, SimulatorFailure, run_once,
 };
@@ -157,11 +159,7 @@ impl RunSession<'_> {
             let (only_run, chronicle) = batch_results.pop_front().unzip();
             let only_run = only_run.map(|run| self.or_further_seed(path, scenario, run));
             let result = self.run_scenario(path, scenario, only_run);
-            if let Some(summary) = self.summaries.last_mut()
-                && let Some(chronicle) = chronicle.flatten()
-            {
-                summary.tell_story(&chronicle);
-            }
+            self.complete_story(scenario, chronicle.flatten());
             match result {
                 Ok(end) => interrupted |= end.interrupted,
                 Err(error) => {
@@ -217,6 +215,21 @@ impl RunSession<'_> {
         Campaign { prepared: &*loaded.prepared, seeds, verify }
     }
 
+    /// Gives the last scenario its story. `chronicle` is that of its only run.
+    fn complete_story(&mut self, loaded: &LoadedScenario, chronicle: Option<Chronicle>) {
+        let Some(summary) = self.summaries.last_mut() else { return };
+        if let Some(chronicle) = chronicle {
+            summary.tell_story(&chronicle);
+        }
+        let system = self.program.registry.find(&loaded.scenario.system);
+        if system.is_some_and(|system| system.profile().affords_further_runs) {
+            let shows_states = self.tells_stories && self.args.out.is_some();
+            summary.complete_story(shows_states, &|outcome, window| {
+                trace_window(&*loaded.prepared, outcome, window, self.progress)
+            });
+        }
+    }
+
     /// Returns the number of runs of the scenarios that are done.
     fn runs_made(&self) -> u64 {
         self.summaries.iter().map(|summary| summary.runs).sum()
@@ -237,7 +250,7 @@ impl RunSession<'_> {
             .map(|(earlier_runs, (_, loaded))| self.campaign_of(loaded, earlier_runs))
             .collect();
         let progress = self.progress;
-        let tells_stories = self.tells_stories;
+        let tells_stories = self.tells_stories || self.args.out.is_some();
         // The run that explains a failure of servers also shows whether that repeats.
         let is_explained =
             self.args.output.format == ResultFormat::Human || self.regressions.is_some();
@@ -421,12 +434,15 @@ impl RunSession<'_> {
             self.progress.line.suspend(|| io.print_note_line(&note));
         }
         let is_shown = self.tells_stories || summary.verdict() != Some(Verdict::Passed);
+        let is_cheap = system.filter(|system| system.profile().affords_further_runs);
+        let has_page = self.args.out.is_some() && (self.tells_stories || is_cheap.is_some());
         if is_shown && is_explained {
             self.explain(path, &loaded.scenario, &mut summary);
+        } else if let Some(system) = is_cheap.filter(|_| has_page) {
+            let investigation = Investigation::new(system, &loaded.scenario, self.progress);
+            summary.explain_runs(|run| investigation.investigate(&run.to_investigate(system)));
         }
-        if self.tells_stories && self.args.out.is_some()
-            || is_explained && summary.has_broken_limit()
-        {
+        if has_page || is_explained && summary.has_broken_limit() {
             self.repeat_worst_run(path, loaded, &mut summary);
         }
         self.summaries.push(summary);

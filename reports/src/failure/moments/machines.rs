@@ -4,8 +4,8 @@
 use super::{FURTHER, FailureStory, NEAR_NS, RELATED, ROW_CHARS};
 use crate::failure::evidence::PlacedEvidence;
 use crate::failure::ranking::{Origin, Scope, rank};
-use crate::failure::steps::TraceStep;
-use crate::failure::wording::StepStyle;
+use crate::steps::TraceStep;
+use crate::steps::wording::StepStyle;
 use crate::story::node_names::node_in;
 use crate::story::selection::REQUIRED;
 use crate::story::values::{cut, readable, round_times, with_closed_brackets, with_relative_times};
@@ -15,12 +15,12 @@ use interregnum_sim::system::Wording;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The rows that a story should have at most. A stall needs further ones for its notes.
-const MAX_ROWS: usize = 17;
-const MAX_ROWS_OF_STALL: usize = 30;
+const MAX_ROWS: usize = 19;
+const MAX_ROWS_OF_STALL: usize = 26;
 const MAX_LOOSE_EVIDENCE: usize = 2;
 /// The most pieces of evidence that are always told, and the most further steps that compete for the room.
 const MAX_EVIDENCE: usize = 4;
-const MAX_FURTHER_STEPS: usize = 7;
+const MAX_FURTHER_STEPS: usize = 8;
 /// The most moments of the system, and the most changes of roles, at each end of a stall.
 const MAX_MOMENTS_OF_STALL: usize = 2;
 /// The characters that are kept free for a change of state.
@@ -198,7 +198,7 @@ impl FailureStory<'_, '_> {
         let is_folded = folds && step.first().wording == Wording::LowerLayer;
         let mut change = String::new();
         if is_telling && !is_folded && step.retold().is_none() {
-            change = debug_tree::describe(&step.changes(), &narrator.names);
+            change = debug_tree::describe(&step.shown_changes(), &narrator.names);
             change = narrator.readable(&change, step.lines[step.lines.len() - 1]);
         }
         let subject = narrator.nodes.of_actor(step.actor());

@@ -16,7 +16,7 @@ pub(super) mod value;
 
 pub(super) use machines::MachineFacts;
 
-use super::wording::Narrator;
+use crate::steps::wording::Narrator;
 use crate::story::fault_kinds::is_harsh;
 use crate::story::selection::{Offer, REQUIRED, select};
 use crate::story::values::names_in;
@@ -138,15 +138,11 @@ impl<'s> FailureStory<'s, '_> {
             let hits_involved = !offer.nodes.intersection(self.involved).is_empty();
             let kind = offer.fault.and_then(|traced| traced.fault.chaos_kind());
             let is_of_clock = matches!(kind, Some(ChaosKind::ClockRate | ChaosKind::ClockStep));
-            let rating = 3 * u8::from(hits_involved)
-                + 2 * u8::from(self.times.iter().any(covers))
-                + 2 * u8::from(to >= first_ns)
-                + 2 * u8::from(
-                    offer.fault.is_none_or(is_harsh) || is_of_clock && self.has_two_holders(),
-                )
-                + 3 * u8::from(has_losses(self, offer))
-                + 6 * u8::from(self.hang_ns.iter().any(covers));
-            Reverse((rating, from))
+            let is_harsh =
+                offer.fault.is_none_or(is_harsh) || is_of_clock && self.has_two_holders();
+            let begins_hang = self.hang_ns.iter().any(covers);
+            let is_near = self.times.iter().any(covers) || to >= first_ns;
+            Reverse((begins_hang, has_losses(self, offer), hits_involved, is_harsh, is_near, from))
         });
         // A mild fault that recurs on the same nodes is told once.
         let mut kinds = BTreeSet::new();
@@ -199,10 +195,10 @@ impl<'s> FailureStory<'s, '_> {
                 MomentKind::Role if !is_beside_step => times.iter().any(|it| term.contains(it)),
                 _ => continue,
             };
-            let rating = 3 * names.intersection(&failure_names).count()
-                + 2 * usize::from(is_near)
-                + usize::from(!nodes.intersection(self.involved).is_empty());
-            if rating > 0 {
+            let shared_names = names.intersection(&failure_names).count();
+            let rating = (shared_names, is_near, !nodes.intersection(self.involved).is_empty());
+            // A term about another role or key does not help.
+            if shared_names > 0 || is_near {
                 rated.push((rating, moment.at_ns, index));
             }
         }

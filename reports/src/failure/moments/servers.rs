@@ -252,7 +252,9 @@ impl FailureStory<'_, '_> {
 
     /// Offers the first call of a hang, and the first reply of each kind from then on.
     fn offer_hung_calls(&mut self) {
-        let calls = &self.trace.hung_calls;
+        let mut calls = Vec::from_iter(&self.trace.hung_calls);
+        // The last call of a healthy client may be open too.
+        calls.retain(|call| call.at_ns + NEAR_NS < self.violation.at_ns);
         let kind_of =
             |call: &HungCall| call.reply.as_ref().map(|(_, it)| it.replace(char::is_numeric, ""));
         let mut kinds = BTreeSet::new();
@@ -261,6 +263,7 @@ impl FailureStory<'_, '_> {
             |call: &&HungCall| call.reply.as_ref().is_none_or(|it| !it.1.contains(BUSY_CLIENT));
         for call in calls
             .iter()
+            .copied()
             .filter(is_seen)
             .filter(|call| kinds.insert(kind_of(call)))
             .take(MAX_REPLIES)

@@ -7,9 +7,9 @@
 
 mod programs;
 
-use super::activities::words_of;
 use super::habits::Habits;
-use super::steps::{Arrival, Steps, TraceStep};
+use crate::steps::activities::words_of;
+use crate::steps::{Arrival, Steps, TraceStep};
 use crate::story::values::{names_in, variants, words_in};
 use interregnum_sim::cluster::event::EventKind as Kind;
 use interregnum_sim::system::profile::ExplanationLimits;
@@ -27,6 +27,9 @@ const MAX_DISTANCE: u32 = 36;
 const HOP: u32 = 10;
 /// If there is more evidence, the less important pieces must compete with other steps.
 const MAX_EVIDENCE: usize = 6;
+/// A field that changes more often is a counter or the like. Of the last changes of the other fields, so many are near.
+const MAX_RARE_CHANGES: usize = 8;
+const MAX_DECISIONS: usize = 4;
 
 /// The start of the search.
 pub(super) struct Origin<'o> {
@@ -245,6 +248,9 @@ impl<'s, 't> Search<'s, 't> {
             ];
             sources.extend(reasons.iter().find(|reason| reason.0).map(|reason| (reason.1, index)));
         }
+        for decision in self.decisions(&is_involved) {
+            sources.extend([decision, self.steps.initiator_of(decision)].map(|step| (HOP, step)));
+        }
         // A new leader may lack what the former one told its clients.
         let mut latest_claims = BTreeMap::new();
         let is_new_claim = |index: &usize| {
@@ -269,6 +275,19 @@ impl<'s, 't> Search<'s, 't> {
             sources.extend(self.sources_of_programs(origin));
         }
         sources
+    }
+
+    /// Returns the last steps in which the involved processes have set fields that rarely change. A wrong value lasts from there.
+    fn decisions(&self, is_involved: &dyn Fn(&TraceStep<'_>) -> bool) -> Vec<usize> {
+        let mut setters = BTreeMap::<_, Vec<usize>>::new();
+        for (index, step) in self.steps.all.iter().enumerate() {
+            for (field, _) in step.fields.iter().filter(|_| is_involved(step)) {
+                setters.entry((step.actor(), field)).or_default().push(index);
+            }
+        }
+        let rare = setters.into_values().filter(|steps| steps.len() <= MAX_RARE_CHANGES);
+        let mut decisions = Vec::from_iter(BTreeSet::from_iter(rare.filter_map(|mut it| it.pop())));
+        decisions.split_off(decisions.len().saturating_sub(MAX_DECISIONS))
     }
 
     /// Returns the step in the middle of which this one, a crash, has happened.

@@ -19,6 +19,7 @@ pub(crate) const BAD: RGBColor = RGBColor(0xB4, 0x23, 0x18);
 pub(crate) const DOWN: RGBColor = RGBColor(0x8F, 0x8A, 0x80);
 pub(crate) const PAUSE: RGBColor = RGBColor(0xB5, 0x89, 0x00);
 pub(crate) const FAULT: RGBColor = RGBColor(0xA8, 0x52, 0x8C);
+pub(crate) const STRETCH: RGBColor = RGBColor(0x0f, 0x7b, 0x8a);
 
 /// The highest number on an axis. `plotters` overflows when it looks for round numbers near `u64::MAX`.
 pub(crate) const MAX_VALUE: u64 = 1 << 62;

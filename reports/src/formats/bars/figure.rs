@@ -20,6 +20,9 @@ pub(crate) const LEFT: u32 = 1_100;
 /// The same for the picture that a phone shows.
 const NARROW_WIDTH: u32 = 3_700;
 const NARROW_LEFT: u32 = 700;
+/// The most letters of a label above a bar, and those of one of its lines on a phone.
+const MAX_LETTERS: i32 = 100;
+const NARROW_LETTERS: usize = 42;
 /// The width of a letter, rounded up.
 const LETTER: i32 = 62;
 /// The room above and below a chart, for half of a label.
@@ -112,25 +115,47 @@ impl<'a> Figure<'a> {
         if self.width == WIDTH { 12 } else { 4 }
     }
 
-    /// Returns the same figure for a phone, without the labels that have no room there.
+    /// Returns the same figure for a phone. There, each label above a bar gets rows of its own, and those in bars get shorter.
     fn narrow(&self) -> Self {
-        let mut narrow = Self { width: NARROW_WIDTH, left: NARROW_LEFT, ..self.clone() };
-        let mut rows = std::mem::take(&mut narrow.rows);
-        for row in &mut rows {
-            let mut taken = Vec::<Range<i32>>::new();
+        let rows = Vec::new();
+        let mut narrow = Self { width: NARROW_WIDTH, left: NARROW_LEFT, rows, ..self.clone() };
+        for row in &self.rows {
+            if row.name.is_empty() {
+                for span in &row.spans {
+                    narrow.add_wrapped(span, row.height);
+                }
+                continue;
+            }
+            let mut row = row.clone();
+            let mut taken_until = i32::MIN;
             for span in row.spans.iter_mut().filter(|span| !span.label.is_empty()) {
-                span.label = cut(&span.label, 36);
+                if !narrow.has_room_for_label(span) {
+                    span.label.truncate(span.label.find(' ').unwrap_or(span.label.len()));
+                }
                 let extent = narrow.label_extent(span);
-                let is_free =
-                    taken.iter().all(|it| it.end <= extent.start || extent.end <= it.start);
-                if is_free && (row.name.is_empty() || narrow.has_room_for_label(span)) {
-                    taken.push(extent);
+                if extent.start >= taken_until.max(narrow.x(span.from) - LETTER) {
+                    taken_until = extent.end;
                 } else {
                     span.label.clear();
                 }
             }
+            narrow.rows.push(row);
         }
-        Self { rows, ..narrow }
+        narrow
+    }
+
+    /// Adds a row for each line of a label. The last one has the bar.
+    fn add_wrapped(&mut self, span: &Span<'a>, height: u32) {
+        let lines = textwrap::wrap(&span.label, NARROW_LETTERS);
+        for (number, line) in (1..).zip(&lines) {
+            let is_last = number == lines.len();
+            let paint = if is_last { span.paint } else { Paint { opacity: 0.0, ..span.paint } };
+            // All lines begin at the same place.
+            let width = lines.iter().map(|line| line.chars().count()).max().unwrap_or(0);
+            let spans = vec![Span { label: format!("{line:<width$}"), paint, ..*span }];
+            let height = if is_last { height } else { height * 2 / 3 };
+            self.rows.push(Row { name: String::new(), height, spans });
+        }
     }
 
     pub(crate) const fn shows(&self, span: &Span<'_>) -> bool {
@@ -189,7 +214,7 @@ impl<'a> Figure<'a> {
         let shown: Vec<_> = spans.iter().filter(|span| self.shows(span)).collect();
         for span in &shown {
             let paint = Paint { eighths: (6, 7), ..span.paint };
-            let span = Span { label: cut(&span.label, 48), paint, ..**span };
+            let span = Span { label: cut(&span.label, MAX_LETTERS), paint, ..**span };
             let label = self.label_extent(&span);
             let extent = label.start..label.end.max(self.x(span.to)) + LETTER;
             let overlaps =

@@ -33,7 +33,7 @@ pub(super) fn answer(summary: &ScenarioSummary, first: Option<&KeptRun>) -> Html
     }
 }
 
-fn main_measures(summary: &ScenarioSummary) -> Vec<String> {
+pub(super) fn main_measures(summary: &ScenarioSummary) -> Vec<String> {
     if let Some(sentences) = summary.measures_of_only_run() {
         return sentences;
     }

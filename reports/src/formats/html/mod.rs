@@ -42,7 +42,6 @@ use crate::{KeptRun, ScenarioInfo, ScenarioSummary};
 pub(crate) use audit::of_audit;
 pub(crate) use index::of_run;
 use interregnum_sim::campaign::file_names::plain_name;
-use interregnum_sim::measure::table::Topic;
 use maud::{DOCTYPE, Html, html};
 
 /// The highest number of runs that one page shows in detail.
@@ -51,6 +50,8 @@ const MAX_RUNS: usize = 40;
 const MAX_RECORDED_RUNS: usize = 3;
 /// The highest number of scenarios that one page explains. The others only have a line in the first table.
 const MAX_SCENARIOS: usize = 200;
+/// Up to this number of scenarios share the first page with their stories.
+const MAX_TOLD_SCENARIOS: usize = 2;
 /// The highest number of runs in the tables of one page.
 const MAX_TABLE_ROWS: usize = 5_000;
 
@@ -62,7 +63,7 @@ const STYLE: &str = concat!(
 const SCRIPT: &str =
     concat!(include_str!("script.js"), include_str!("timeline/zoom.js"), include_str!("player.js"));
 /// The digest of the script. The page's policy allows no other script.
-const SCRIPT_DIGEST: &str = "sha256-unMprGKmmwRkZ56R+6h7r/K46oz3zbQwPFI54cHOtuQ=";
+const SCRIPT_DIGEST: &str = "sha256-W9SiISguJE6F9R2pOeX5pyWxR3HPrCuZ8PKgSBgVc7A=";
 
 /// A run on a page. Without an explanation, one is made from its recording.
 #[derive(Clone, Copy)]
@@ -73,13 +74,11 @@ pub(crate) struct ShownRun<'r> {
     story: Option<&'r Story>,
     /// The names of the nodes, for a run without an explanation.
     node_names: Option<&'r NodeNames>,
-    /// The topic of the limit that the run has broken.
-    broken: Option<Topic>,
 }
 
 impl<'r> ShownRun<'r> {
     pub(crate) const fn new(run: &'r KeptRun, explanation: Option<&'r Explanation>) -> Self {
-        Self { run, explanation, story: None, node_names: None, broken: None }
+        Self { run, explanation, story: None, node_names: None }
     }
 
     fn in_summary(run: &'r KeptRun, summary: &'r ScenarioSummary) -> Self {
@@ -87,7 +86,6 @@ impl<'r> ShownRun<'r> {
         Self {
             story: summary.story_of(run),
             node_names,
-            broken: summary.topic_broken_by(run),
             ..Self::new(run, summary.explanation(run))
         }
     }

@@ -11,16 +11,41 @@ for (const player of document.querySelectorAll('.player:has(.stage)')) {
   const label = make('label', { className: 'unseen', textContent: 'Moment of the story' });
   label.append(slider);
   const controls = make('div', { className: 'controls' });
-  controls.append(play, label, make('span', { className: 'soft', textContent: 'or drag over the time line' }));
+  controls.append(play, label, make('span', { className: 'soft', textContent: 'Drag over the time line, or click on a node.' }));
   now.before(controls);
-  let current = moments.findIndex(moment => moment.ariaCurrent), timer = null;
+  const nodes = [...player.querySelectorAll('.node')], states = make('pre', { className: 'states', hidden: true, ariaLive: 'polite' });
+  now.after(states);
+  const timeOf = moment => Number(moment.dataset.at);
+  const scenes = [...JSON.parse(player.querySelector('.stage').dataset.scenes), ...moments.map(it => [timeOf(it), JSON.parse(it.dataset.scene)])]
+    .sort(([one], [other]) => one - other);
+  const latest = (changes, at) => changes.findLast(([from]) => from <= at)?.[1];
+  let current = moments.findIndex(moment => moment.ariaCurrent), timer = null, hasMoved = false, chosenNode = null;
 
-  const show = index => {
+  const showStates = () => {
+    nodes.forEach(node => { node.ariaPressed = node === chosenNode; });
+    states.hidden = !chosenNode;
+    if (!chosenNode) return;
+    const name = chosenNode.querySelector('b').textContent, time = moments[current].firstChild.textContent;
+    const lines = latest(JSON.parse(chosenNode.dataset.states), timeOf(moments[current]));
+    states.textContent = lines ? `At ${time}:\n${lines}` : `This page has no state of ${name} at ${time}. The option --at of "replay" prints all states.`;
+  };
+  for (const node of nodes) {
+    Object.assign(node, { role: 'button', tabIndex: 0, title: 'Show its state' });
+    node.addEventListener('click', () => {
+      chosenNode = chosenNode === node ? null : node;
+      showStates();
+    });
+    node.addEventListener('keydown', event => event.key === 'Enter' && node.click());
+  }
+  // The time may lie between two moments.
+  const show = (index, at) => {
     moments[current].ariaCurrent = null;
     current = Math.max(0, Math.min(last, index));
-    const moment = moments[current], scene = JSON.parse(moment.dataset.scene);
+    const moment = moments[current];
+    at ??= timeOf(moment);
+    const scene = latest(scenes, at);
     moment.ariaCurrent = 'step';
-    player.querySelectorAll('.node').forEach((node, nth) => {
+    nodes.forEach((node, nth) => {
       node.dataset.condition = scene.nodes[nth].condition;
       node.classList.toggle('blamed', scene.nodes[nth].mark !== '');
       for (const [name, text] of Object.entries(scene.nodes[nth])) node.querySelector(`.${name}`).textContent = text;
@@ -28,32 +53,31 @@ for (const player of document.querySelectorAll('.player:has(.stage)')) {
     player.querySelectorAll('.link').forEach((link, nth) => link.setAttribute('class', scene.links[nth]));
     player.querySelector('p.cut').textContent = scene.cut;
     [...now.children].forEach((part, nth) => { part.textContent = moment.children[nth].textContent; });
+    showStates();
     slider.value = current;
     slider.ariaValueText = moment.textContent;
     // Only the list scrolls, and not the page.
     list.scrollTop = moment.offsetTop - (list.clientHeight - moment.offsetHeight) / 2;
-    timeLine.dispatchEvent(new CustomEvent('moment', { detail: Number(moment.dataset.at) }));
+    timeLine.dispatchEvent(new CustomEvent('moment', { detail: at }));
   };
   const pause = () => {
     clearInterval(timer);
     timer = null;
     play.textContent = 'Play';
   };
-  const goTo = index => {
+  const goTo = (index, at) => {
     pause();
-    show(index);
+    hasMoved = true;
+    show(index, at);
   };
   play.addEventListener('click', () => {
     if (timer !== null) return pause();
-    show(current === last ? 0 : current + 1);
+    goTo(hasMoved && current < last ? current + 1 : 0);
     play.textContent = 'Pause';
     timer = setInterval(() => (current + 1 >= last ? goTo(last) : show(current + 1)), MILLISECONDS_PER_MOMENT);
   });
   slider.addEventListener('input', () => goTo(Number(slider.value)));
-  timeLine.addEventListener('seek', ({ detail }) => {
-    const distances = moments.map(moment => Math.abs(moment.dataset.at - detail));
-    goTo(distances.lastIndexOf(Math.min(...distances)));
-  });
+  timeLine.addEventListener('seek', ({ detail }) => goTo(moments.findLastIndex(moment => timeOf(moment) <= detail), detail));
   moments.forEach((moment, index) => moment.addEventListener('click', () => goTo(index)));
   players.push({ player, move: steps => goTo(current + steps) });
   show(current);

@@ -1,7 +1,7 @@
 //! Shows a story that the reader can play: its time line, and a picture of the cluster beside the list of moments.
 //!
 //! The picture is drawn for one moment. Each item of the list carries the state of the cluster at its time, from which `player.js`
-//! redraws the picture.
+//! redraws the picture. The picture itself carries the states for the times between the moments, and each node those of its processes.
 
 mod layout;
 
@@ -14,11 +14,12 @@ use interregnum_sim::outcome::Outcome;
 use layout::Layout;
 use maud::{Html, html};
 use serde::Serialize;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The most roles that are named at one node.
 const MAX_ROLES: usize = 2;
 const MAX_ROLE_CHARS: usize = 24;
+const MAX_UNTOLD_SCENES: usize = 100;
 
 /// The picture at one moment.
 #[derive(Serialize)]
@@ -109,16 +110,31 @@ fn failure_moment(moments: &[Moment]) -> Option<usize> {
     moments.iter().rposition(|moment| moment.evidence.is_some()).or(moments.len().checked_sub(1))
 }
 
-/// Returns the moment at which the story opens: the failure, the end of the wait that breaks a limit, or the first fault.
+/// Returns the moment at which the story opens: the failure, the beginning of the wait that breaks a limit, or the first fault.
 fn decisive_moment(shown: &Shown<'_>) -> usize {
     let moments = &shown.story.moments;
     if shown.outcome.violation.is_some() {
         return failure_moment(moments).unwrap_or(0);
     }
-    let waits = (0..moments.len()).filter(|index| moments[*index].kind == MomentKind::Service);
-    let longest =
-        waits.max_by_key(|index| moments[*index].span_ns).filter(|_| shown.broken.is_some());
-    longest.or(moments.iter().position(|moment| moment.kind == MomentKind::Fault)).unwrap_or(0)
+    let is_near =
+        |it: &Moment| shown.story.breach.as_ref().is_none_or(|wait| wait.is_near(it.at_ns));
+    let fault = moments.iter().position(|it| it.kind == MomentKind::Fault && is_near(it));
+    fault.or(moments.iter().position(is_near)).unwrap_or(0)
+}
+
+/// Returns the beginning of the run, and the first times at which the picture changes although the story tells nothing.
+fn untold_changes(story: &Story, outcome: &Outcome) -> Vec<u64> {
+    let mut times = BTreeSet::from([0]);
+    times.extend(story.links.iter().map(|(at_ns, _)| *at_ns));
+    times.extend(story.nodes.iter().flat_map(|it| &it.conditions).map(|(at_ns, _)| *at_ns));
+    for term in story.lanes(outcome).into_iter().flat_map(|lane| &lane.terms) {
+        times.insert(term.from_ns);
+        times.extend(term.ended.as_ref().map(|(at_ns, _)| *at_ns));
+    }
+    for moment in &story.moments {
+        times.remove(&moment.at_ns);
+    }
+    times.into_iter().take(MAX_UNTOLD_SCENES).collect()
 }
 
 pub(super) fn player(shown: &Shown<'_>) -> Html {
@@ -126,11 +142,14 @@ pub(super) fn player(shown: &Shown<'_>) -> Html {
     let nodes = story.shown_nodes(MAX_NODES);
     let current = decisive_moment(shown);
     let scene_at = |moment: &Moment| Scene::at(moment.at_ns, story, outcome, &nodes);
+    let untold = untold_changes(story, outcome).into_iter();
+    let untold =
+        Vec::from_iter(untold.map(|at_ns| (at_ns, Scene::at(at_ns, story, outcome, &nodes))));
     html! {
         div.player {
             (shown.figure())
             @if let Some(moment) = story.moments.get(current) && !nodes.is_empty() {
-                div.stage {
+                div.stage data-scenes=(serde_json::to_string(&untold).unwrap_or_default()) {
                     (cluster(&nodes, &scene_at(moment)))
                     p.now aria-live="polite" { b { (story.format_time(moment.at_ns)) } " " span { (with_code(&moment.text())) } }
                     @if story.hidden_nodes > 0 { p.soft { "The picture leaves out " (format_count(story.hidden_nodes, "node")) "." } }
@@ -179,7 +198,8 @@ fn cluster(nodes: &[&NodeStates], scene: &Scene) -> Html {
                 }
             }
             @for ((history, node), (x, y)) in nodes.iter().zip(&scene.nodes).zip(&layout.places) {
-                div.node.blamed[!node.mark.is_empty()] data-condition=(node.condition) style={ "left:" (x) "%;top:" (y) "%" } {
+                @let states = serde_json::to_string(&history.states).unwrap_or_default();
+                div.node.blamed[!node.mark.is_empty()] data-condition=(node.condition) data-states=(states) style={ "left:" (x) "%;top:" (y) "%" } {
                     span.mark { (node.mark) } b { (history.name) } " "
                     span.condition { (node.condition) }
                     span.roles { (node.roles) }

@@ -11,6 +11,7 @@ use crate::formatting::{
 };
 use crate::story::Story;
 use crate::story::node_names::fold_runs_of_nodes;
+use crate::story::words::{end_ns, time};
 use crate::tables::reasons;
 use crate::tables::{Text, Tone};
 use crate::{KeptRun, ScenarioInfo};
@@ -87,7 +88,7 @@ pub(super) fn article(
     let no_story = Story::default();
     let explained = explanation.explained(run);
     let story = explanation.story.as_ref().or(shown.story).unwrap_or(&no_story);
-    let told = Shown { story, outcome: &explained.outcome, names, broken: shown.broken };
+    let told = Shown { story, outcome: &explained.outcome, names };
     let is_first = after_story.is_some();
     html! {
         article class={ (class) @if is_first { " first" } } {
@@ -99,6 +100,13 @@ pub(super) fn article(
             @if !is_first {
                 @for reason in reasons::beside_violation(run) { p { (with_code(&names.translate(reason))) } }
                 (sentence(run, &explanation))
+            }
+            @if let Some(reduced) = &explanation.reduced {
+                @let [own, original] = [&reduced.run, run].map(|it| time(end_ns(&it.outcome)));
+                p.note.small {
+                    b { "This is the reduced run." } " It fails at " (own) ". The original run, of seed "
+                    (format!("{:#x}", outcome.seed)) ", fails at " (original) ", perhaps on other nodes."
+                }
             }
             (cycle::figure(&explained.outcome))
             (player::player(&told))
@@ -212,7 +220,8 @@ fn details(
         (timeline::odds_section(outcome, &run.odds))
         (events_table(outcome, names))
         @if let (StepsLocation::ThisPage { prefix, traces }, Some(recording)) = (steps, &run.recording) {
-            (spacetime::recorded(recording, prefix, scenario.map_or(&[], |scenario| &scenario.notation)))
+            @let name_of = |process: &str| told.story.name_of(names, process);
+            (spacetime::recorded(recording, prefix, scenario.map_or(&[], |scenario| &scenario.notation), &name_of))
             p.soft {
                 "Open these events in other tools: "
                 a href={ (traces) ".trace.json" } { "trace events" } " for Perfetto and "

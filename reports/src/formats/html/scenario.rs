@@ -43,7 +43,11 @@ pub(super) fn section(
     let opens_with_story = has_violation || is_broken || summary.runs == 1;
     let before_runs = if opens_with_story { None } else { after_story.take() };
     let articles = runs_section(index, summary, &runs, budget, &mut after_story);
-    let seed = first.filter(|_| opens_with_story && summary.runs > 1).map(|run| run.outcome.seed);
+    // A reduced run says itself where it comes from.
+    let is_original =
+        |run: &&KeptRun| summary.explanation(run).is_none_or(|it| it.reduced.is_none());
+    let told = first.filter(|_| opens_with_story && summary.runs > 1).filter(is_original);
+    let seed = told.map(|run| run.outcome.seed);
     html! {
         section.scenario.only[is_only] id={ "s" (index) } {
             // The title of the page is that of its only scenario.
@@ -231,7 +235,11 @@ fn runs_section(
             } }
         }
         @if let Some(article) = example {
-            @if summary.worst.is_some() && summary.runs > 1 { h3 id={ "worst" (index) } { "The worst run" } }
+            @if summary.worst.is_some() && summary.runs > 1 {
+                h3 id={ "worst" (index) } {
+                    "The worst run" @if runs.iter().any(|run| run.outcome.violation.is_some()) { " without a violation" }
+                }
+            }
             @else if summary.runs > 1 { h3 { "A run that passed" } }
             (article)
         }

@@ -91,7 +91,7 @@ pub fn hint_at_details(style: TerminalStyle, explanation: &Explanation) -> Strin
     if !explanation.is_told_by_story {
         return String::new();
     }
-    let hint = "--verbose shows the definition, and more steps with their whole messages.";
+    let hint = "--verbose tells more. So does `replay --steps` with --at TIME, --field NAME or --cause EVENT.";
     style.wrapped("  ", 4, &style.dim(hint))
 }
 
@@ -114,11 +114,10 @@ fn headline(
     }
     remarks.extend(explanation.describe_reduction(run));
     // Only the values of state machines and the steps name nodes by their numbers.
-    let has_numbers = explanation
-        .story
-        .iter()
-        .flat_map(|story| &story.moments)
-        .any(|moment| tokens(&moment.what).any(|token| node_in(token).is_some()));
+    let has_numbers = explanation.story.iter().any(|story| {
+        let mut texts = story.moments.iter().map(|moment| &moment.what).chain(&story.notes);
+        texts.any(|text| tokens(text).any(|token| node_in(token).is_some()))
+    });
     if length == Length::Full || has_numbers {
         remarks.extend(explanation.node_names.legend());
     }

@@ -28,7 +28,7 @@ pub use overview::{Verbosity, campaign, changes_since, fuzz, overview, overview_
 pub use run::{brief_summary, short_summary, summary, summary_among_others, whole_story};
 #[cfg(feature = "command")]
 pub use table::table;
-pub use trace::{trace_header, trace_line};
+pub use trace::{answer, trace_header, trace_line};
 
 use crate::formatting::printable_text;
 use crate::tables::{Text, Tone};

@@ -94,9 +94,14 @@ fn brief_within(
     let has_violation = summary.runs_to_explain().any(|run| run.outcome.violation.is_some());
     let mut end = String::new();
     if !has_violation {
-        end.extend(distributions(style, summary).split_inclusive('\n').take(measure_rows));
+        // The verdict of a single run names its broken limit. The other measures would only distract.
+        if summary.runs > 1 || !summary.has_broken_limit() {
+            end.extend(distributions(style, summary).split_inclusive('\n').take(measure_rows));
+        }
         for note in tables::untested(summary, Length::Brief) {
-            end += &style.wrapped("  ", 4, &style.signed(&note));
+            if note.tone != Some(Tone::Untested) || !summary.has_broken_limit() {
+                end += &style.wrapped("  ", 4, &style.signed(&note));
+            }
         }
     } else {
         for note in tables::doubts_about_servers(summary) {
@@ -131,7 +136,9 @@ fn story_of(style: TerminalStyle, summary: &ScenarioSummary, max_rows: usize) ->
     let whole = draw(ALL_ROWS);
     let is_cramped = whole.lines().count() + story_rows.min(FAIR_STORY_ROWS) > max_rows;
     text += &if is_cramped { draw(FEW_ROWS) } else { whole };
-    let taken = text.lines().count() + notes.lines().count();
+    // The processes of a broken limit get a second screen.
+    let note_rows = if story.breach.is_some() { 0 } else { notes.lines().count() };
+    let taken = text.lines().count() + note_rows;
     let room = max_rows.saturating_sub(taken).max(MIN_STORY_ROWS);
     let is_whole = story_rows <= room;
     let moments =

@@ -1,7 +1,8 @@
-//! Prints the trace of a run.
+//! Prints the trace of a run, and the answer to a question about it.
 
 use super::TerminalStyle;
 use crate::formatting::{format_number, format_time, shortened};
+use crate::inspection::Answer;
 use interregnum_sim::outcome::TraceLine;
 
 /// The most characters of a value or a state.
@@ -32,6 +33,18 @@ pub fn trace_line(style: TerminalStyle, line: &TraceLine) -> String {
     if let Some(state) = &line.state {
         let state = style.dim(format!("state before: {}", cut(style, state)));
         text.push_str(&format!("\n{:40}{state}", ""));
+    }
+    text
+}
+
+/// Prints the rows of an answer.
+#[must_use]
+pub fn answer(style: TerminalStyle, answer: &Answer) -> String {
+    let mut text = String::new();
+    for (depth, row) in &answer.0 {
+        let row = style.printable(row);
+        let row = if *depth == 0 { style.bold(row) } else { row };
+        text += &style.wrapped(&"  ".repeat(*depth), 2 * depth + 4, &row);
     }
     text
 }

@@ -6,9 +6,16 @@ use crate::explanation::NodeNames;
 use crate::formatting::format_time;
 use crate::results::distribution::{Distribution, Sample};
 use crate::story::Story;
+use crate::story::node_names::Names;
+use interregnum_sim::campaign::recording::FailureTrace;
+use interregnum_sim::campaign::recording::window::Window;
+use interregnum_sim::cluster::clock::TrueTime;
 use interregnum_sim::outcome::Outcome;
 use interregnum_sim::record::chronicle::Chronicle;
 use interregnum_sim::registry::AnySystem;
+
+/// A longer run is not repeated only for the states on its page.
+const MAX_REPEATED_EVENTS: u64 = 2_000_000;
 
 #[doc(hidden)]
 impl ScenarioSummary {
@@ -70,7 +77,8 @@ impl ScenarioSummary {
     /// Keeps the run of [`Self::worst_seed`], and tells its story.
     #[doc(hidden)]
     pub fn add_worst_run(&mut self, mut run: KeptRun, chronicle: &Chronicle) {
-        self.story = Some(Story::of(&run.outcome, chronicle, &self.node_names));
+        let broken = self.topic_broken_by(&run);
+        self.story = Some(Story::of(&run.outcome, chronicle, &self.node_names, broken));
         run.outcome.latency.outages.truncate(super::MAX_OUTAGES);
         self.worst = Some(Box::new(run));
     }
@@ -82,8 +90,43 @@ impl ScenarioSummary {
             && run.outcome.violation.is_none()
             && run.outcome.seed == chronicle.seed
         {
-            self.story = Some(Story::of(&run.outcome, chronicle, &self.node_names));
+            let broken = self.topic_broken_by(run);
+            self.story = Some(Story::of(&run.outcome, chronicle, &self.node_names, broken));
         }
+    }
+
+    /// Adds to the story what needs a further run: where the processes stand during a wait that has broken a limit, and for a
+    /// page also their states at each moment. `trace` repeats the run of an outcome.
+    #[doc(hidden)]
+    pub fn complete_story(
+        &mut self,
+        has_page: bool,
+        trace: &dyn Fn(&Outcome, Window) -> Option<FailureTrace>,
+    ) {
+        let Some(mut story) = self.story.take() else { return };
+        let parts = story.parts.clone();
+        let parts = Vec::from_iter(parts.iter().map(String::as_str));
+        let names = Names { nodes: &self.node_names, parts: &parts };
+        if let Some(KeptRun { outcome, .. }) = self.worst.as_deref().or(self.only_run()) {
+            if let Some(breach) = &story.breach
+                && let Some(trace) = trace(outcome, breach.window())
+            {
+                let lines = breach.describe(&story, outcome, &trace, names);
+                story.notes.extend(lines);
+            }
+            let times = Vec::from_iter(story.moments.iter().map(|moment| moment.at_ns));
+            let mut window = Window::default();
+            window.from = TrueTime::NEVER;
+            window.snapshot_times = times.iter().copied().map(TrueTime).collect();
+            if has_page
+                && outcome.events <= MAX_REPEATED_EVENTS
+                && let Some(trace) = trace(outcome, window)
+            {
+                let snapshots = trace.snapshots.iter().map(Vec::from_iter);
+                story.set_states(names, times.into_iter().zip(snapshots));
+            }
+        }
+        self.story = Some(story);
     }
 
     pub(crate) fn only_run(&self) -> Option<&KeptRun> {

@@ -82,7 +82,7 @@ pub struct Examination<'i> {
     pub reduction: ReductionResult,
     /// A new recording of the original run.
     pub recording: Option<FailureRecording>,
-    /// The probability of the failure at several times. Empty if it was not estimated.
+    /// The probability of the failure at several times of the explained run. Empty if it was not estimated.
     pub odds: Vec<FailureOdds>,
     /// The run to explain.
     pub subject: Subject,
@@ -147,6 +147,12 @@ impl<'i> Investigation<'i> {
         let mut limit = self.limit(run);
         let reduction = self.search(run, &mut limit);
         self.examine(run, reduction, &limit)
+    }
+
+    /// Only reduces a run.
+    #[must_use]
+    pub fn reduce(&self, run: &FailedRun<'_>) -> ReductionResult {
+        self.search(run, &mut self.limit(run))
     }
 
     /// Records and repeats a run as it is.
@@ -239,13 +245,15 @@ impl<'i> Investigation<'i> {
             _ = inputs.save_in(&request.folder);
         }
         let mut odds = Vec::new();
-        // The odds take hundreds of runs.
+        let (explained_scenario, explained_outcome) =
+            explained.map_or((scenario, run.outcome), |it| (&it.scenario, &it.outcome));
         if let Some(similar) = self.campaign
             && reduced.is_some()
             && system.profile().affords_further_runs
-            && let Ok(prepared) = system.prepare(scenario)
+            && let Ok(prepared) = system.prepare(explained_scenario)
         {
-            odds = failure_odds(&*prepared, run.outcome, similar.pool, limit).unwrap_or_default();
+            odds = failure_odds(&*prepared, explained_outcome, similar.pool, limit)
+                .unwrap_or_default();
         }
         Examination { system, scenario, reduction, recording, odds, subject }
     }

@@ -4,6 +4,7 @@ use super::followed_value::{FollowedValue, ValueOnNode};
 use super::hung_calls::{HungCall, HungCalls};
 use super::program_evidence::{EvidenceRequest, make_empty};
 use super::run_log::{LogCollector, LogLine, RunLog};
+use super::window::{States, Window, before_event};
 use super::{FailureRecording, repeat_run, upper_half};
 use crate::check::EventName;
 use crate::cluster::clock::TrueTime;
@@ -41,6 +42,9 @@ const MAX_ACTIVITIES: usize = 1_000;
 const MAX_DATA_BYTES: usize = 256 << 20;
 /// After this many bytes of text, only the lines that a report shows are added. A state may have hundreds of kilobytes.
 const MAX_BYTES: usize = 32 << 20;
+/// Of a stall of state machines, the steps in this number of last lines also have whole states, up to this number of bytes.
+const LINES_WITH_WHOLE_STATES: u64 = 3_000;
+const MAX_WHOLE_STATE_BYTES: usize = 16 << 20;
 /// The largest number of stored fingerprints, one for each line. Another run can be compared only up to there.
 const MAX_COMPARED_LINES: usize = 4_000_000;
 
@@ -58,6 +62,8 @@ pub struct FailureTrace {
     pub power_failures: Vec<PowerFailure>,
     /// The state of a process after each of its steps in `lines`.
     pub step_ends: Vec<StepEnd>,
+    /// The processes that were up at each of the wanted times, as far as the run has reached these.
+    pub snapshots: Vec<Vec<StepEnd>>,
     /// For each piece of evidence, the number of the line that its check has named.
     pub evidence_lines: Vec<Option<u64>>,
     /// The processes that run programs, and so tell activities.
@@ -69,7 +75,7 @@ pub struct FailureTrace {
     /// What real programs have printed and undergone, each after its time and its node.
     #[doc(hidden)]
     pub outputs: Vec<(u64, NodeId, Activity)>,
-    /// For a hang of real programs, the first calls that were not served.
+    /// For a stall of real programs, the calls of each client since it was last served.
     #[doc(hidden)]
     pub hung_calls: Vec<HungCall>,
     /// The nodes that the followed value has reached.
@@ -129,8 +135,7 @@ pub fn trace_servers(
     monitor: &dyn Monitor,
 ) -> Option<FailureTrace> {
     let mut selector = LineSelector { tells_servers: true, ..LineSelector::new(failed, true) };
-    selector.hung_calls =
-        failed.last_outage().map(|outage| HungCalls::since(TrueTime(outage.at_ns)));
+    selector.hung_calls = selector.is_stall.then(HungCalls::default);
     selector.value = value.map(FollowedValue::new);
     let evidence = evidence.filter(|request| make_empty(&request.folder).is_ok());
     selector.evidence_folder = evidence.map(|request| request.folder.clone());
@@ -151,26 +156,26 @@ fn trace_with(
     if failed.observed == Observed::Held {
         return None;
     }
-    let selector = selector.select(prepared, failed, monitor)?;
-    let mut events = selector.early;
-    events.extend(selector.turning_points);
-    events.extend(selector.onset_lines);
-    events.sort_by_key(|event| event.line);
-    events.extend(selector.last);
-    Some(FailureTrace {
-        lines: events.iter().map(|it| it.text.clone()).collect(),
-        events,
-        programs: selector.programs.keys().map(ProcessId::to_string).collect(),
-        waiting_tasks: selector.waiting_tasks,
-        log: selector.log.finish(),
-        outputs: selector.outputs.into(),
-        hung_calls: selector.hung_calls.map(HungCalls::finish).unwrap_or_default(),
-        arrivals: selector.value.map(|value| value.arrivals).unwrap_or_default(),
-        faults: selector.faults,
-        power_failures: selector.power_failures,
-        step_ends: selector.onset_step_ends.into_iter().chain(selector.step_ends).collect(),
-        evidence_lines: selector.evidence_lines,
-    })
+    selector.select(prepared, failed, monitor).map(LineSelector::into_trace)
+}
+
+/// Repeats the run that ended in `outcome`, whether or not it has failed, and keeps the last lines of `window`. Returns `None`
+/// if its seed now gives another run, or if `monitor` cancels it.
+#[must_use]
+pub fn trace_window(
+    prepared: &dyn PreparedScenario,
+    outcome: &Outcome,
+    window: Window,
+    monitor: &dyn Monitor,
+) -> Option<FailureTrace> {
+    let selector = LineSelector {
+        searches_causes: true,
+        until: window.until,
+        onset: window.stall_since.map(|since| (since, 0)),
+        window,
+        ..LineSelector::default()
+    };
+    selector.select(prepared, outcome, monitor).map(LineSelector::into_trace)
 }
 
 /// Keeps the last lines, and earlier ones that are from the times of the evidence or are turning points.
@@ -190,6 +195,9 @@ pub(super) struct LineSelector {
     faults: Vec<TracedFault>,
     power_failures: Vec<PowerFailure>,
     step_ends: VecDeque<StepEnd>,
+    window: Window,
+    snapshots: Vec<Vec<StepEnd>>,
+    whole_state_bytes: usize,
     /// The times of the evidence, in nanoseconds.
     evidence_times: BTreeSet<TrueTime>,
     /// The names and numbers of the lines from these times.
@@ -275,6 +283,29 @@ impl LineSelector {
         self.fingerprint.is_none_or(|last| last == failed.fingerprint).then_some(self)
     }
 
+    fn into_trace(self) -> FailureTrace {
+        let mut events = self.early;
+        events.extend(self.turning_points);
+        events.extend(self.onset_lines);
+        events.sort_by_key(|event| event.line);
+        events.extend(self.last);
+        FailureTrace {
+            lines: events.iter().map(|it| it.text.clone()).collect(),
+            events,
+            programs: self.programs.keys().map(ProcessId::to_string).collect(),
+            waiting_tasks: self.waiting_tasks,
+            log: self.log.finish(),
+            outputs: self.outputs.into(),
+            hung_calls: self.hung_calls.map(HungCalls::finish).unwrap_or_default(),
+            arrivals: self.value.map(|value| value.arrivals).unwrap_or_default(),
+            faults: self.faults,
+            power_failures: self.power_failures,
+            step_ends: self.onset_step_ends.into_iter().chain(self.step_ends).collect(),
+            snapshots: self.snapshots,
+            evidence_lines: self.evidence_lines,
+        }
+    }
+
     pub(super) fn take_lines(&mut self) -> Vec<TraceLine> {
         self.early.drain(..).chain(self.last.drain(..)).map(|event| event.text).collect()
     }
@@ -340,7 +371,8 @@ impl Recorder for LineSelector {
             self.fingerprints.push(upper_half(fingerprint));
         }
         let is_near_onset = self.is_near_onset(at);
-        let is_early = line + (self.max_last_lines() as u64) < self.expected_line_count;
+        let is_early = line + (self.max_last_lines() as u64) < self.expected_line_count
+            || at < self.window.from;
         self.wants_latest = !is_early || is_near_onset || self.evidence_times.contains(&at);
         self.wants_latest || limits_for(self.programs.len()).keeps_log
     }
@@ -456,6 +488,10 @@ impl Recorder for LineSelector {
     }
 
     fn take_event(&mut self, line: TracedEvent) {
+        if self.window.last_event.take_if(|last| *last <= line.event).is_some() {
+            self.until = Some(line.at());
+            before_event();
+        }
         if self.searches_causes {
             self.log.add_line(&line);
         }
@@ -497,10 +533,34 @@ impl Recorder for LineSelector {
     }
 
     fn wants_step_end(&self) -> bool {
-        self.searches_causes && self.wants_latest
+        let has_only_snapshots = matches!(self.window.states, States::WholeInSnapshots);
+        self.searches_causes && self.wants_latest && !has_only_snapshots
     }
 
-    fn take_step_end(&mut self, end: StepEnd) {
+    fn wants_whole_states(&self) -> bool {
+        match self.window.states {
+            States::Brief => {
+                let is_last = self.line_count + LINES_WITH_WHOLE_STATES > self.expected_line_count;
+                let has_room = self.whole_state_bytes < MAX_WHOLE_STATE_BYTES;
+                self.is_stall && self.programs.is_empty() && is_last && has_room
+            }
+            States::WholeInSnapshots | States::Part(_) => true,
+        }
+    }
+
+    fn next_snapshot_at(&self) -> TrueTime {
+        self.window.snapshot_times.get(self.snapshots.len()).copied().unwrap_or(TrueTime::NEVER)
+    }
+
+    fn take_snapshot(&mut self, processes: Vec<StepEnd>) {
+        self.snapshots.push(processes);
+    }
+
+    fn take_step_end(&mut self, mut end: StepEnd) {
+        if let States::Part(part_of) = &self.window.states {
+            end.state = part_of(&end.whole_state.take().unwrap_or_default());
+        }
+        self.whole_state_bytes += end.whole_state.as_ref().map_or(0, String::len);
         self.byte_count += end.state.len();
         self.step_ends.push_back(end);
         if self.step_ends.len() > self.max_last_lines() {

@@ -15,8 +15,9 @@ mod neighbour;
 pub mod program_evidence;
 mod run_inputs;
 pub mod run_log;
+pub mod window;
 
-pub use failure_trace::{FailureTrace, trace_failure};
+pub use failure_trace::{FailureTrace, trace_failure, trace_window};
 pub use program_evidence::{CORES_FOLDER, save_program_evidence};
 pub use run_inputs::RunInputs;
 pub use run_log::{LogEntry, LogKind, LogLine, RunLog, usual_log_patterns};

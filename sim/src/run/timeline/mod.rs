@@ -191,6 +191,16 @@ impl<'r, M: Machine> Timeline<'r, M> {
         Some(event)
     }
 
+    /// Gives the recorder its snapshots for the times before `end`, and returns the time of its next one.
+    #[cold]
+    pub(crate) fn take_snapshots(&mut self, cluster: &Cluster<M>, end: TrueTime) -> TrueTime {
+        let Some(tracer) = &mut self.observers.tracer else { return TrueTime::NEVER };
+        let due_at = |process: usize, timer| {
+            self.timer_alarms[process].get(timer).and_then(|alarm: &Alarm| alarm.due_at)
+        };
+        tracer.take_snapshots(end, cluster, &due_at)
+    }
+
     /// Returns true if the timer is due, and clears its alarm in that case. Called when its queue entry comes up.
     pub(crate) fn take_timer_if_due(&mut self, process_index: u16, timer_index: u16) -> bool {
         let alarm = &mut self.timer_alarms[usize::from(process_index)][usize::from(timer_index)];

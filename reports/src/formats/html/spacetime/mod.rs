@@ -45,7 +45,11 @@ pub(super) fn steps(explanation: &Explanation, prefix: &str) -> Html {
             },
         }
     });
-    html! { @if !explanation.steps.is_empty() { (diagram::draw(&rows.collect::<Vec<_>>(), &|process| explanation.name_of(process))) }
+    html! {
+        @if !explanation.steps.is_empty() {
+            h5 { "The steps that led to the failure" }
+            (diagram::draw(&rows.collect::<Vec<_>>(), &|process| explanation.name_of(process)))
+        }
         @if !explanation.processes.is_empty() { p.soft { "In the recorded events, " (explanation.processes) "." } }
     }
 }
@@ -68,6 +72,7 @@ pub(super) fn recorded(
     recording: &FailureRecording,
     prefix: &str,
     notation: &[(String, String)],
+    name_of_process: &dyn Fn(&str) -> String,
 ) -> Html {
     let lines = &recording.lines[recording.lines.len().saturating_sub(MAX_LINES)..];
     let rows = (0..lines.len()).map(|index| event_row(lines, index, prefix));
@@ -75,7 +80,7 @@ pub(super) fn recorded(
         (notation_list(notation))
         details.recorded {
             summary { "Every event: " (lines.len()) " of the " (format_count(recording.total, "line")) " of the trace" }
-            (diagram::draw(&rows.collect::<Vec<_>>(), &str::to_owned))
+            (diagram::draw(&rows.collect::<Vec<_>>(), name_of_process))
         }
         details { (neighbour::section(recording)) }
     }

@@ -1,12 +1,10 @@
 //! Draws which process held a role, a lease or something similar at which time, with one row for each.
 
 use super::Shown;
-use crate::formats::bars::chart::{BAD, DOWN, FAULT, GOOD, PAUSE, RULE};
+use crate::formats::bars::chart::{BAD, DOWN, FAULT, GOOD, RULE, STRETCH};
 use crate::formats::bars::figure::{Figure, Paint, Row, Span};
 use crate::story::scene::{is_held_at, moved_first};
-use crate::story::words::{calm_began_ns, end_ns};
 use interregnum_sim::check::{HolderTerm, RoleLane};
-use interregnum_sim::measure::table::Topic;
 
 const MAX_LANES: usize = 4;
 /// The number of terms that the simulator keeps of a lane: the last ones.
@@ -19,21 +17,15 @@ impl<'r> Shown<'r> {
     /// Returns the number of lanes that have no room.
     pub(super) fn add_lanes(&self, figure: &mut Figure<'r>) -> usize {
         let mut lanes = moved_first(&self.story.lanes(self.outcome));
-        let calm_ns = calm_began_ns(self.outcome).unwrap_or(u64::MAX);
-        let gaps = lanes.iter().flat_map(|lane| lane.gaps(end_ns(self.outcome)));
-        let measured = gaps.filter(|(from_ns, ..)| *from_ns < calm_ns);
-        let longest = measured.map(|(from_ns, to_ns, _)| (from_ns, to_ns));
-        let mut breach = longest.max_by_key(|(from_ns, to_ns)| to_ns.saturating_sub(*from_ns));
-        breach.take_if(|_| !matches!(self.broken, Some(Topic::Roles | Topic::Job)));
-        let has_breach = |lane: &RoleLane| {
-            lane.gaps(end_ns(self.outcome)).iter().any(|gap| Some((gap.0, gap.1)) == breach)
-        };
+        let breach = self.story.breach.as_ref();
+        let has_breach =
+            |lane: &RoleLane| breach.is_some_and(|it| it.role.as_ref() == Some(&lane.name));
         lanes.sort_by_key(|lane| self.rivals_in(lane).is_empty() && !has_breach(lane));
         let hidden = lanes.drain(lanes.len().min(MAX_LANES)..).count();
         lanes.sort_by_key(|lane| (lane.name.len(), &lane.name));
         // Each kind of stretch gets the next colour. Kinds without a colour are not drawn.
         let mut paints = Vec::<Paint<'r>>::new();
-        let mut colors = [PAUSE, GOOD, FAULT].into_iter();
+        let mut colors = [STRETCH, GOOD, FAULT].into_iter();
         for lane in lanes {
             let mut spans = Vec::new();
             for stretch in &lane.stretches {
@@ -47,11 +39,15 @@ impl<'r> Shown<'r> {
             if terms.len() == MAX_TERMS {
                 spans.push(Paint::new("not kept", DOWN).framed().span(0, terms[0].from_ns));
             }
-            if let Some((from_ns, to_ns)) = breach.filter(|_| has_breach(lane)) {
-                spans.push(Paint::new("the longest time without one", BAD).span(from_ns, to_ns));
-            }
             figure.add_band(&lane.name, LANE_HEIGHT, spans);
             self.add_terms(figure, terms, &self.rivals_in(lane));
+            // It covers the terms that the measure does not count.
+            if let Some(breach) = breach.filter(|_| has_breach(lane))
+                && let Some(row) = figure.rows.last_mut()
+            {
+                let paint = Paint::new("the longest time without one", BAD);
+                row.spans.push(paint.span(breach.from_ns, breach.until_ns));
+            }
         }
         hidden
     }

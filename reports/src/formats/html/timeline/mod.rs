@@ -16,7 +16,6 @@ use crate::formatting::format_number;
 use crate::story::Story;
 pub(super) use course::figure as course_figure;
 use interregnum_sim::check::ReportTable;
-use interregnum_sim::measure::table::Topic;
 use interregnum_sim::outcome::Outcome;
 use maud::{Html, html};
 pub(super) use odds::odds_section;
@@ -30,8 +29,6 @@ pub(super) struct Shown<'r> {
     pub(super) story: &'r Story,
     pub(super) outcome: &'r Outcome,
     pub(super) names: &'r NodeNames,
-    /// The topic of the limit that the run has broken. Its longest wait is drawn as the failure.
-    pub(super) broken: Option<Topic>,
 }
 
 impl Shown<'_> {

@@ -5,7 +5,6 @@ use super::rows::BAND_HEIGHT;
 use crate::formats::bars::chart::{BAD, PAUSE};
 use crate::formats::bars::figure::{Figure, Paint};
 use crate::formatting::{format_number, format_time};
-use interregnum_sim::measure::table::Topic;
 use interregnum_sim::run::latency::{Latency, Outage};
 use maud::{Html, html};
 
@@ -31,13 +30,9 @@ impl Shown<'_> {
     pub(super) fn add_outages(&self, figure: &mut Figure<'_>) {
         let outages = listed_outages(&self.outcome.latency);
         let mut failure = self.outcome.last_outage();
-        if self.broken == Some(Topic::Clients) {
-            let measures = self.outcome.measures.clone().unwrap_or_default();
-            let longest =
-                measures.outages_among(&outages).into_iter().max_by_key(|it| it.lasted_ns);
-            failure = longest.and_then(|part| {
-                outages.iter().copied().find(|it| (it.at_ns..it.until_ns()).contains(&part.at_ns))
-            });
+        if let Some(breach) = self.story.breach.as_ref().filter(|it| it.role.is_none()) {
+            let has_it = |it: &Outage| (it.at_ns..it.until_ns()).contains(&breach.from_ns);
+            failure = outages.iter().copied().find(has_it);
         }
         let mut spans = Vec::new();
         for outage in outages {

@@ -13,7 +13,7 @@ pub(super) const BAND_HEIGHT: u32 = 140;
 pub(super) const MAX_NODE_ROWS: usize = 8;
 /// Up to this many faults have labels, if they fit into `MAX_LABEL_ROWS` rows.
 pub(super) const MAX_LABELS: usize = 8;
-pub(super) const MAX_LABEL_ROWS: usize = 3;
+pub(super) const MAX_LABEL_ROWS: usize = 4;
 const MAX_TITLE_CHARS: usize = 44;
 /// The mark of the failure in the row of a node takes this part of the time line.
 const PARTS_OF_MARK: u64 = 150;

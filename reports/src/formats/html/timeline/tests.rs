@@ -1,6 +1,6 @@
 use super::*;
 use crate::story::scene::{Condition, NodeStates};
-use crate::story::{Moment, MomentKind};
+use crate::story::{Breach, Moment, MomentKind};
 use crate::test_data;
 use interregnum_core::NodeId;
 use interregnum_sim::check::{Curve, Highlight, HighlightKind, HolderTerm, RoleLane};
@@ -12,7 +12,7 @@ const SECOND: u64 = 1_000_000_000;
 const RED: &str = "fill=\"#B42318\"";
 
 /// Returns the pictures of a run of ten seconds, whose calm phase begins after nine.
-fn page_with(broken: Option<Topic>, change: impl FnOnce(&mut Outcome, &mut Story)) -> String {
+fn page_with(change: impl FnOnce(&mut Outcome, &mut Story)) -> String {
     let mut outcome = test_data::outcome(1, Observed::Held, 0);
     outcome.virtual_ns = 10 * SECOND;
     let kind = HighlightKind::Calm;
@@ -24,15 +24,16 @@ fn page_with(broken: Option<Topic>, change: impl FnOnce(&mut Outcome, &mut Story
         groups: String::new(),
         conditions: vec![(SECOND, Condition::Down), (2 * SECOND, Condition::Runs)],
         descriptions: Vec::new(),
+        states: Vec::new(),
     };
     let mut story = Story { nodes: (0..3).map(node).collect(), ..Story::default() };
     change(&mut outcome, &mut story);
-    let shown = Shown { story: &story, outcome: &outcome, names: &NodeNames::default(), broken };
+    let shown = Shown { story: &story, outcome: &outcome, names: &NodeNames::default() };
     html! { (shown.figure()) (shown.further_figures()) }.into_string()
 }
 
 fn page_of(change: impl FnOnce(&mut Outcome)) -> String {
-    page_with(None, |outcome, _| change(outcome))
+    page_with(|outcome, _| change(outcome))
 }
 
 /// Returns faults that begin a second apart.
@@ -67,7 +68,7 @@ fn lane(terms: &[(u8, u64, Option<u64>)]) -> RoleLane {
 
 #[test]
 fn few_faults_have_their_words_and_many_have_a_band() {
-    let [few, many] = [3, 9].map(|count| page_with(None, |_, story| story.moments = faults(count)));
+    let [few, many] = [3, 9].map(|count| page_with(|_, story| story.moments = faults(count)));
     assert!(has_label(&few, "crash 2") && !has_label(&few, "faults"), "{few}");
     assert!(has_label(&many, "faults") && !many.contains("crash 2"), "{many}");
     assert!(has_label(&few, "calm phase") && !few.contains(" width=\"0\""), "{few}");
@@ -80,10 +81,14 @@ fn only_the_failure_is_red() {
         outcome.lanes = vec![lane(&[(0, 0, Some(1)), (1, 4, None)])];
         outcome.latency.outages = vec![Outage { at_ns: SECOND, lasted_ns: 3 * SECOND }];
     };
-    assert!(!page_with(None, failover).contains(RED));
-    let over_limit = page_with(Some(Topic::Roles), failover);
+    assert!(!page_with(failover).contains(RED));
+    let over_limit = page_with(|outcome, story| {
+        failover(outcome, story);
+        let role = Some("role 0".to_owned());
+        story.breach = Some(Breach { from_ns: SECOND, until_ns: 4 * SECOND, role });
+    });
     assert!(over_limit.contains(RED) && over_limit.contains("the longest time without one"));
-    let two_leaders = page_with(None, |outcome, story| {
+    let two_leaders = page_with(|outcome, story| {
         outcome.violation = test_data::outcome(1, Observed::Violated, 0).violation;
         outcome.violation.as_mut().unwrap().at_ns = 4 * SECOND;
         outcome.lanes = vec![lane(&[(0, 0, None), (2, 4, None)])];
@@ -146,7 +151,7 @@ fn any_numbers_give_a_small_picture() {
 #[test]
 fn a_curve_is_shown_with_faults_and_marks() {
     let page_of_curve = |curve: Curve, count| {
-        let page = page_with(None, |outcome, story| {
+        let page = page_with(|outcome, story| {
             outcome.curves = vec![curve];
             story.moments = faults(count);
         });

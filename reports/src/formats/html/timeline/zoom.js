@@ -92,12 +92,14 @@ for (const figure of document.querySelectorAll('figure.timeline')) {
   };
   figure.addEventListener('moment', event => {
     momentAt = event.detail;
+    if (middle() < from || middle() > from + length) zoom(middle(), length);
     drawCursors();
   });
+  const middle = () => (momentAt === null ? from + length / 2 : (momentAt - first) / (last - first));
 
   const actions = [
-    ['Zoom in', '+', () => zoom(from + length / 2, length / 2), () => length > 1 / MAX_ZOOM],
-    ['Zoom out', '−', () => zoom(from + length / 2, length * 2), () => length < 1],
+    ['Zoom in', '+', () => zoom(middle(), length / 2), () => length > 1 / MAX_ZOOM],
+    ['Zoom out', '−', () => zoom(middle(), length * 2), () => length < 1],
     ['Earlier', '←', () => zoom(from, length), () => from > 0],
     ['Later', '→', () => zoom(from + length, length), () => from < 1 - length],
     ['Show all', 'all', () => zoom(0, 1), () => length < 1],
@@ -106,10 +108,10 @@ for (const figure of document.querySelectorAll('figure.timeline')) {
   const buttons = actions.map(([title, textContent, onclick]) =>
     controls.appendChild(Object.assign(document.createElement('button'), { title, ariaLabel: title, textContent, onclick })));
   const enable = () => buttons.forEach((button, index) => { button.disabled = !actions[index][3](); });
-  const zoom = (middle, wanted) => {
+  const zoom = (centre, wanted) => {
     drawn ??= read();
     length = clamp(wanted, 1 / MAX_ZOOM, 1);
-    from = clamp(middle - length / 2, 0, 1 - length);
+    from = clamp(centre - length / 2, 0, 1 - length);
     drawBars();
     drawTimes();
     drawCursors();

@@ -154,11 +154,15 @@ pub(crate) fn find_shortage(
     let away = all.difference(members);
     let keepers = NodeSet::first(settings.keeper_count(scenario));
     let needed = keepers.len() / 2 + 1;
-    if keepers.intersection(members).len() < needed {
-        return Some(Shortage {
-            nodes: keepers.intersection(away),
-            cause: Cause::Keepers { needed },
-        });
+    // The log needs only the main process of a node.
+    let keeps_log = |node: &NodeId| {
+        view.is_up(ProcessId::main(*node)) && !view.is_stopped(ProcessId::main(*node))
+    };
+    let keeping_sets = cliques(keepers.iter().filter(keeps_log).collect(), view);
+    let keeping = keeping_sets.into_iter().max_by_key(|set| set.len()).unwrap_or_default();
+    if keeping.len() < needed {
+        let nodes = keepers.difference(keeping);
+        return Some(Shortage { nodes, cause: Cause::Keepers { needed } });
     }
     for nodes in needs.ranks.iter().flatten() {
         let working_away = away.intersection(nodes.iter().copied().collect());
@@ -182,6 +186,11 @@ fn connected_sets(among: NodeSet, view: View<'_, Process>) -> Vec<NodeSet> {
     for process in view.processes().filter(|process| view.is_stopped(*process)) {
         running.remove(process.node);
     }
+    cliques(running, view)
+}
+
+/// Returns sets of these nodes in which all reach each other.
+fn cliques(running: NodeSet, view: View<'_, Process>) -> Vec<NodeSet> {
     let reached_by = |one: NodeId| -> NodeSet {
         let is_reached = |other: &NodeId| {
             one == *other || view.is_connected(one, *other) && view.is_connected(*other, one)

@@ -1,12 +1,11 @@
 //! Says in words what a step did.
 
-use super::steps::{Arrival, Steps, TraceStep, is_restart};
+use super::{Arrival, Steps, TraceStep, is_restart};
 use crate::formatting::{self, format_count, format_length, printable, printable_text};
 use crate::story::debug_tree::{self, abridged};
 use crate::story::node_names::Names;
 use crate::story::values::{
-    names_in, readable, round_times, variants, with_closed_brackets, with_relative_times,
-    without_obvious_labels,
+    cut, names_in, round_times, variants, with_closed_brackets, without_obvious_labels,
 };
 use interregnum_core::Span;
 use interregnum_sim::cluster::event::{
@@ -25,21 +24,21 @@ const SLOW_SYNC_NS: u64 = 20_000_000;
 const MAX_ENDS: usize = 7;
 const MAX_NOTES: usize = 3;
 const MAX_NOTE_CHARS: usize = 160;
-pub(super) const MAX_TIMERS: usize = 4;
+pub(crate) const MAX_TIMERS: usize = 4;
 
-pub(super) struct Narrator<'s, 't> {
-    pub(super) steps: &'s Steps<'t>,
+pub(crate) struct Narrator<'s, 't> {
+    pub(crate) steps: &'s Steps<'t>,
     /// The names of the failure. They are kept where a value is cut.
-    pub(super) names: BTreeSet<String>,
-    pub(super) nodes: Names<'s>,
+    pub(crate) names: BTreeSet<String>,
+    pub(crate) nodes: Names<'s>,
     /// The patterns of the lines that programs print in runs that pass, if they are known.
-    pub(super) usual_lines: Option<&'s BTreeSet<String>>,
+    pub(crate) usual_lines: Option<&'s BTreeSet<String>>,
 }
 
 /// The length of the words for a step.
 #[derive(Clone, Copy)]
-pub(super) struct StepStyle<'s> {
-    pub(super) max_chars: usize,
+pub(crate) struct StepStyle<'s> {
+    pub(crate) max_chars: usize,
     /// The most characters of an important value and of another one, from the first attempt to the last. With 0, only the name of
     /// its variant is left.
     value_chars: &'static [(usize, usize)],
@@ -48,14 +47,14 @@ pub(super) struct StepStyle<'s> {
     /// True to use the system's own words for values, and to leave out probes, copies of records and harmless delays.
     is_brief: bool,
     /// True if the values of lower layers are left out.
-    pub(super) folds: bool,
+    pub(crate) folds: bool,
     /// The lines that are evidence or lead to chosen steps. They are never left out.
-    pub(super) followed: &'s BTreeSet<u64>,
-    pub(super) tells_timer: &'s dyn Fn(&str) -> bool,
+    pub(crate) followed: &'s BTreeSet<u64>,
+    pub(crate) tells_timer: &'s dyn Fn(&str) -> bool,
 }
 
 impl StepStyle<'static> {
-    pub(super) const WHOLE: Self = Self {
+    pub(crate) const WHOLE: Self = Self {
         max_chars: 500,
         value_chars: &[(MAX_VALUE_CHARS, MAX_VALUE_CHARS), (MAX_VALUE_CHARS, 50)],
         max_phrases: 10,
@@ -64,7 +63,7 @@ impl StepStyle<'static> {
         followed: &BTreeSet::new(),
         tells_timer: &|_| true,
     };
-    pub(super) const BRIEF: Self = Self {
+    pub(crate) const BRIEF: Self = Self {
         value_chars: &[(110, 70), (90, 45), (90, 0), (70, 0), (55, 0)],
         max_phrases: 4,
         is_brief: true,
@@ -90,7 +89,7 @@ impl Phrase {
     }
 }
 
-pub(super) fn is_sync(line: &&TracedEvent) -> bool {
+pub(crate) fn is_sync(line: &&TracedEvent) -> bool {
     line.detail == Some(Detail::Disk(DiskResult::Synced))
 }
 
@@ -105,12 +104,12 @@ fn shortened_action(action: &str) -> String {
 }
 
 impl Narrator<'_, '_> {
-    pub(super) fn value(&self, text: &str) -> String {
+    pub(crate) fn value(&self, text: &str) -> String {
         abridged(text, MAX_VALUE_CHARS, &self.names)
     }
 
     /// Describes the input of a step and its effects, in words that continue the name of its process.
-    pub(super) fn describe(&self, index: usize, style: StepStyle<'_>) -> String {
+    pub(crate) fn describe(&self, index: usize, style: StepStyle<'_>) -> String {
         let step = &self.steps.all[index];
         if step.is_of_program {
             return self.describe_program(index, style.followed);
@@ -134,7 +133,7 @@ impl Narrator<'_, '_> {
     }
 
     /// Describes one line without the others of its step.
-    pub(super) fn describe_line(&self, line: &TracedEvent) -> String {
+    pub(crate) fn describe_line(&self, line: &TracedEvent) -> String {
         let (words, end) = self.phrase(line, &[], MAX_VALUE_CHARS, false);
         format!("{words} {end}").trim_end().to_owned()
     }
@@ -181,6 +180,7 @@ impl Narrator<'_, '_> {
             && is_same
             && !step.is_disturbance()
             && !step.changes_state()
+            && step.shown_changes().is_empty()
         {
             clauses.push("no visible effect".to_owned());
         }
@@ -259,8 +259,8 @@ impl Narrator<'_, '_> {
     }
 
     /// Makes a value of the system readable, and gives the readings of clocks as distances from that of `line`.
-    pub(super) fn readable(&self, text: &str, line: &TracedEvent) -> String {
-        round_times(&self.nodes.with_processes(&with_relative_times(&readable(text), line.clock)))
+    pub(crate) fn readable(&self, text: &str, line: &TracedEvent) -> String {
+        self.nodes.in_value(text, line.clock)
     }
 
     fn value_of(&self, line: &TracedEvent, max_chars: usize, is_brief: bool) -> String {
@@ -289,7 +289,7 @@ impl Narrator<'_, '_> {
         }
     }
 
-    pub(super) fn timer(&self, name: &str, left_ns: u64) -> String {
+    pub(crate) fn timer(&self, name: &str, left_ns: u64) -> String {
         let name =
             if name == "()" || name.is_empty() { "its timer".to_owned() } else { self.value(name) };
         if left_ns == 0 {
@@ -374,7 +374,7 @@ impl Narrator<'_, '_> {
         (phrase, String::new())
     }
 
-    pub(super) fn loss(&self, sent: &TracedEvent) -> &'static str {
+    pub(crate) fn loss(&self, sent: &TracedEvent) -> &'static str {
         match self.steps.fates.get(&sent.line).map(|fate| (fate.kind, &fate.detail)) {
             Some((_, Some(Detail::Drop(DropCause::Down)))) => " (down by then)",
             Some((Kind::Dropped, _)) => " (lost)",
@@ -421,18 +421,30 @@ impl Narrator<'_, '_> {
         )
     }
 
-    pub(super) fn lost_write<'l>(&'l self, forgotten: &'l TracedEvent) -> &'l TracedEvent {
+    pub(crate) fn lost_write<'l>(&'l self, forgotten: &'l TracedEvent) -> &'l TracedEvent {
         let step = forgotten.cause.and_then(|write| self.steps.step_of_line.get(&write));
         let mut lines = step.into_iter().flat_map(|step| &self.steps.all[*step].lines);
         lines.find(|line| Some(line.line) == forgotten.cause).unwrap_or(&forgotten)
     }
 
-    pub(super) fn change(&self, step: &TraceStep<'_>) -> String {
-        round_times(&debug_tree::describe(&step.changes(), &self.names))
+    pub(crate) fn change(&self, step: &TraceStep<'_>) -> String {
+        round_times(&debug_tree::describe(&step.shown_changes(), &self.names))
+    }
+
+    /// Returns the words for a step, and then its change of state in brackets, in about `max_chars` for each.
+    pub(crate) fn describe_with_change(&self, index: usize, max_chars: usize) -> String {
+        let step = &self.steps.all[index];
+        let brief = StepStyle { max_chars, ..StepStyle::BRIEF };
+        let what = self.describe(index, if step.is_of_program { StepStyle::WHOLE } else { brief });
+        let change = self.readable(&self.change(step), step.first());
+        if change.is_empty() {
+            return what;
+        }
+        format!("{what} [{}]", with_closed_brackets(cut(&change, max_chars, &self.names)))
     }
 }
 
-pub(super) fn client(line: &TracedEvent) -> String {
+pub(crate) fn client(line: &TracedEvent) -> String {
     match line.call().map(Client::of) {
         Some(Client::OPERATOR) => "the operator".to_owned(),
         Some(client) if client.is_of_script() => "the script".to_owned(),

@@ -1,10 +1,16 @@
 //! Groups the lines of a trace into steps: one input of a process with its effects, or one disturbance of a node.
+//!
+//! `connections` follows the streams of programs. `wording` and `activities` put a step into words.
 
-use super::activities::{is_formality, shape_of};
-use super::connections::Connections;
+pub(crate) mod activities;
+pub(crate) mod connections;
+pub(crate) mod wording;
+
 use crate::story::debug_tree::{Change, changes};
 use crate::story::node_names::{node_in, part_in};
 use crate::story::values::{tokens, variants};
+use activities::{is_formality, shape_of};
+use connections::Connections;
 use interregnum_core::{Activity, CallId, FileActivity, NodeId};
 use interregnum_sim::campaign::recording::FailureTrace;
 use interregnum_sim::cluster::event::EventKind as Kind;
@@ -27,70 +33,70 @@ const MAX_SYNCS_PER_STEP: usize = 4;
 
 /// What the network did to a message.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Arrival {
+pub(crate) enum Arrival {
     Repeated,
     Overtaken,
     Late,
 }
 
 /// A step of a run. Other steps are named by their indices.
-pub(super) struct TraceStep<'t> {
-    pub(super) kind: Kind,
+pub(crate) struct TraceStep<'t> {
+    pub(crate) kind: Kind,
     /// `None` for a step of a client.
-    pub(super) node: Option<NodeId>,
+    pub(crate) node: Option<NodeId>,
     /// The input or the disturbance, and then its effects. If the process only waited for its disk, the end of the sync
     /// and its effects follow.
-    pub(super) lines: Vec<&'t TracedEvent>,
+    pub(crate) lines: Vec<&'t TracedEvent>,
     /// The step that sent the message, began the sync, armed the timer or stopped the process.
-    pub(super) cause: Option<usize>,
+    pub(crate) cause: Option<usize>,
     /// The latest earlier step of the process that changed its state or its disk.
-    pub(super) previous_change: Option<usize>,
+    pub(crate) previous_change: Option<usize>,
     /// The latest earlier step of the process on the same connection.
-    pub(super) previous_on_connection: Option<usize>,
+    pub(crate) previous_on_connection: Option<usize>,
     /// True if the process runs a program, whose activities tell the step.
-    pub(super) is_of_program: bool,
+    pub(crate) is_of_program: bool,
     /// The process before and after the step, as far as the trace knows.
-    pub(super) before: Option<&'t StepEnd>,
-    pub(super) after: Option<&'t StepEnd>,
-    pub(super) arrival: Option<Arrival>,
+    pub(crate) before: Option<&'t StepEnd>,
+    pub(crate) after: Option<&'t StepEnd>,
+    pub(crate) arrival: Option<Arrival>,
     /// The changed fields, each with true for a loss. Empty for early steps of a run with large states.
-    pub(super) fields: BTreeSet<(String, bool)>,
+    pub(crate) fields: BTreeSet<(String, bool)>,
     /// Steps with the same kinds of input, effects and changes have the same number.
-    pub(super) shape: usize,
+    pub(crate) shape: usize,
 }
 
 impl<'t> TraceStep<'t> {
-    pub(super) fn first(&self) -> &'t TracedEvent {
+    pub(crate) fn first(&self) -> &'t TracedEvent {
         self.lines[0]
     }
 
     /// Returns the process, or the client of a call that no process received.
-    pub(super) fn actor(&self) -> &'t str {
+    pub(crate) fn actor(&self) -> &'t str {
         self.first().ends()[0].unwrap_or("")
     }
 
-    pub(super) fn has(&self, kind: Kind) -> bool {
+    pub(crate) fn has(&self, kind: Kind) -> bool {
         self.lines.iter().any(|line| line.kind == kind)
     }
 
-    pub(super) fn notes(&self) -> impl Iterator<Item = &'t str> {
+    pub(crate) fn notes(&self) -> impl Iterator<Item = &'t str> {
         self.lines.iter().flat_map(|line| &line.notes).map(String::as_str)
     }
 
-    pub(super) fn retold(&self) -> Option<&'t str> {
+    pub(crate) fn retold(&self) -> Option<&'t str> {
         self.lines.iter().find_map(|line| line.retold.as_deref())
     }
 
-    pub(super) fn last_ns(&self) -> u64 {
+    pub(crate) fn last_ns(&self) -> u64 {
         self.lines[self.lines.len() - 1].at_ns
     }
 
-    pub(super) fn activities(&self) -> impl DoubleEndedIterator<Item = &'t Activity> {
+    pub(crate) fn activities(&self) -> impl DoubleEndedIterator<Item = &'t Activity> {
         self.lines.iter().flat_map(|line| &line.activities).map(|told| &told.activity)
     }
 
     /// Returns true if only messages that print as nothing came and went, or if a program has done nothing that it tells.
-    pub(super) fn is_silent(&self) -> bool {
+    pub(crate) fn is_silent(&self) -> bool {
         let is_dull = |kind| kind == Kind::Fired || (self.is_of_program && kind == Kind::DiskDone);
         self.lines
             .iter()
@@ -100,7 +106,7 @@ impl<'t> TraceStep<'t> {
     }
 
     /// Returns true if a program only opens or closes connections.
-    pub(super) fn is_formality(&self) -> bool {
+    pub(crate) fn is_formality(&self) -> bool {
         self.is_of_program
             && self.lines.iter().all(|line| line.is_silent() && line.notes.is_empty())
             && self.activities().all(is_formality)
@@ -120,25 +126,39 @@ impl<'t> TraceStep<'t> {
     }
 
     /// Returns true if nothing but a lower layer acts in the step.
-    pub(super) fn is_of_lower_layer(&self) -> bool {
+    pub(crate) fn is_of_lower_layer(&self) -> bool {
         !self.is_disturbance() && self.lines.iter().all(|line| line.wording == Wording::LowerLayer)
     }
 
     /// Returns true if the step is on one of these nodes.
-    pub(super) fn is_on(&self, nodes: &[u8]) -> bool {
+    pub(crate) fn is_on(&self, nodes: &[u8]) -> bool {
         self.node.is_some_and(|node| nodes.contains(&node.0))
     }
 
-    pub(super) fn has_bug(&self) -> bool {
+    pub(crate) fn has_bug(&self) -> bool {
         self.lines.iter().any(|line| line.has_bug)
     }
 
     /// A restart is compared with the state before the stop, which shows what it has forgotten.
-    pub(super) fn changes(&self) -> Vec<Change<'t>> {
+    pub(crate) fn changes(&self) -> Vec<Change<'t>> {
         self.before.zip(self.after).map_or(Vec::new(), |(old, new)| changes(&old.state, &new.state))
     }
 
-    pub(super) fn changes_state(&self) -> bool {
+    /// Like [`Self::changes`]. If the system's description of the state shows none, the whole state may.
+    pub(crate) fn shown_changes(&self) -> Vec<Change<'t>> {
+        let described = self.changes();
+        match self.whole_states() {
+            Some((old, new)) if described.is_empty() => changes(old, new),
+            _ => described,
+        }
+    }
+
+    /// Returns the whole states before and after the step, if the trace has them.
+    pub(crate) fn whole_states(&self) -> Option<(&'t str, &'t str)> {
+        self.before?.whole_state.as_deref().zip(self.after?.whole_state.as_deref())
+    }
+
+    pub(crate) fn changes_state(&self) -> bool {
         let is_new = |after: &StepEnd| self.before.is_none_or(|before| before.state != after.state);
         self.after.is_some_and(is_new)
             || self.lines.iter().any(|line| line.kind == Kind::Written && !line.is_silent())
@@ -148,7 +168,7 @@ impl<'t> TraceStep<'t> {
     }
 
     /// Returns true if a fault has caused the step, or a process has ended.
-    pub(super) fn is_disturbance(&self) -> bool {
+    pub(crate) fn is_disturbance(&self) -> bool {
         use Kind::*;
         let kinds =
             [Crashed, Halted, Paused, Resumed, ClockChanged, Forgotten, Damaged, Replaced, Misread];
@@ -158,13 +178,13 @@ impl<'t> TraceStep<'t> {
     }
 
     /// Returns the timers that the step has armed, each with the time at which it is due.
-    pub(super) fn armed_timers(&self) -> impl Iterator<Item = &'t (String, u64)> {
+    pub(crate) fn armed_timers(&self) -> impl Iterator<Item = &'t (String, u64)> {
         let timers = self.after.into_iter().flat_map(|after| &after.timers);
         timers.filter(|timer| self.before.is_none_or(|before| !before.timers.contains(timer)))
     }
 }
 
-pub(super) fn is_restart(line: &TracedEvent) -> bool {
+pub(crate) fn is_restart(line: &TracedEvent) -> bool {
     line.kind == Kind::Booted && line.detail != Some(Detail::Life(1)) && line.at_ns > 0
 }
 
@@ -175,60 +195,62 @@ const fn is_input(kind: Kind) -> bool {
 
 /// The steps of a run, and the links between their lines.
 #[derive(Default)]
-pub(super) struct Steps<'t> {
-    pub(super) all: Vec<TraceStep<'t>>,
+pub(crate) struct Steps<'t> {
+    pub(crate) all: Vec<TraceStep<'t>>,
     /// The step of each line, by its number. The fate of an effect belongs to the step of that effect.
-    pub(super) step_of_line: BTreeMap<u64, usize>,
+    pub(crate) step_of_line: BTreeMap<u64, usize>,
     /// For each effect, the first line that it caused, such as `durable`, `forgotten` or `dropped`.
-    pub(super) fates: BTreeMap<u64, &'t TracedEvent>,
+    pub(crate) fates: BTreeMap<u64, &'t TracedEvent>,
     /// The step in which a process received each call, or else in which the client made it.
-    pub(super) calls: BTreeMap<CallId, usize>,
+    pub(crate) calls: BTreeMap<CallId, usize>,
     /// The step that replied to each call.
-    pub(super) replies: BTreeMap<CallId, usize>,
+    pub(crate) replies: BTreeMap<CallId, usize>,
     /// The number of the first line after the last gap.
-    pub(super) complete_from: u64,
-    pub(super) shape_counts: Vec<usize>,
-    pub(super) damaged_places: BTreeSet<&'t str>,
-    pub(super) processes: BTreeMap<&'t str, Process<'t>>,
-    pub(super) connections: Connections<'t>,
-    pub(super) power_failures: &'t [PowerFailure],
+    pub(crate) complete_from: u64,
+    pub(crate) shape_counts: Vec<usize>,
+    pub(crate) damaged_places: BTreeSet<&'t str>,
+    pub(crate) processes: BTreeMap<&'t str, Process<'t>>,
+    pub(crate) connections: Connections<'t>,
+    pub(crate) power_failures: &'t [PowerFailure],
     /// The processes that run programs.
-    pub(super) programs: BTreeSet<&'t str>,
+    pub(crate) programs: BTreeSet<&'t str>,
     /// The real programs in one of whose lives several threads or processes have acted.
-    pub(super) with_threads: BTreeSet<&'t str>,
+    pub(crate) with_threads: BTreeSet<&'t str>,
     /// The number of steps that are not silent.
-    pub(super) visible_count: usize,
+    pub(crate) visible_count: usize,
+    /// The last time at which a client was served.
+    pub(crate) served_at_ns: Option<u64>,
     /// The time of the failure. If everything hangs, it is long after the last step.
-    pub(super) failed_at_ns: u64,
+    pub(crate) failed_at_ns: u64,
 }
 
 /// A process after its latest step.
 #[derive(Default)]
-pub(super) struct Process<'t> {
-    pub(super) latest: usize,
-    pub(super) latest_change: Option<usize>,
-    pub(super) started_in: Option<usize>,
+pub(crate) struct Process<'t> {
+    pub(crate) latest: usize,
+    pub(crate) latest_change: Option<usize>,
+    pub(crate) started_in: Option<usize>,
     /// The kind of its latest start, stop, pause or end of a pause.
-    pub(super) condition: Option<Kind>,
+    pub(crate) condition: Option<Kind>,
     /// Its latest state, even if it has stopped since. `None` after a gap.
-    pub(super) end: Option<&'t StepEnd>,
+    pub(crate) end: Option<&'t StepEnd>,
     /// The step that has armed each timer.
     timers: BTreeMap<&'t str, usize>,
 }
 
 impl Process<'_> {
-    pub(super) const fn is_down(&self) -> bool {
+    pub(crate) const fn is_down(&self) -> bool {
         matches!(self.condition, Some(Kind::Crashed | Kind::Halted))
     }
 }
 
 impl<'t> Steps<'t> {
-    pub(super) fn is_program(&self, process: &str) -> bool {
+    pub(crate) fn is_program(&self, process: &str) -> bool {
         self.programs.contains(process)
     }
 
     /// Returns some other processes that run, and probably have the same code.
-    pub(super) fn peers_of(&self, process: &str) -> Vec<&'t str> {
+    pub(crate) fn peers_of(&self, process: &str) -> Vec<&'t str> {
         // The `Debug` text of a state begins with its type.
         let code_of = |name: &str| {
             let state = self.processes.get(name).and_then(|it| it.end).map(|end| &*end.state);
@@ -240,7 +262,7 @@ impl<'t> Steps<'t> {
         names.filter(|name| code_of(name) == code_of(process)).take(MAX_PEERS).collect()
     }
 
-    pub(super) fn of(trace: &'t FailureTrace, failed_at_ns: u64) -> Self {
+    pub(crate) fn of(trace: &'t FailureTrace, failed_at_ns: u64) -> Self {
         let mut steps = Self::default();
         let mut ends = trace.step_ends.iter().peekable();
         steps.failed_at_ns = failed_at_ns;
@@ -255,6 +277,9 @@ impl<'t> Steps<'t> {
                 }
             }
             steps.add_line(line.kind, line);
+            if line.is_service {
+                steps.served_at_ns = Some(line.at_ns);
+            }
             while let Some(end) = ends.next_if(|end| end.line_count <= line.line.saturating_add(1))
             {
                 steps.end_step(end);
@@ -451,15 +476,50 @@ impl<'t> Steps<'t> {
         }
     }
 
+    /// Returns the processes that were up at the end of this instant, as far as the trace has their states.
+    pub(crate) fn processes_at(&self, at_ns: u64) -> Vec<&'t StepEnd> {
+        let mut ends = BTreeMap::new();
+        let mut previous_line = None;
+        for step in self.all.iter().take_while(|step| step.first().at_ns <= at_ns) {
+            let line = step.first().line;
+            if previous_line.replace(line) < Some(self.complete_from) && line >= self.complete_from
+            {
+                ends.clear();
+            }
+            if step.has(Kind::Crashed) || step.has(Kind::Halted) {
+                ends.remove(step.actor());
+            } else if let Some(end) = step.after {
+                ends.insert(step.actor(), end);
+            }
+        }
+        ends.into_values().collect()
+    }
+
+    /// Returns the step that has begun the exchange of messages to which this step belongs. That is the nearest one that has
+    /// changed the state of another process, or else the first.
+    pub(crate) fn initiator_of(&self, index: usize) -> usize {
+        let mut current = index;
+        while matches!(self.all[current].kind, Kind::Delivered | Kind::Noticed | Kind::DiskDone)
+            && let Some(cause) = self.all[current].cause.filter(|cause| *cause < current)
+        {
+            current = cause;
+            let step = &self.all[current];
+            if step.actor() != self.all[index].actor() && !step.fields.is_empty() {
+                break;
+            }
+        }
+        current
+    }
+
     /// Returns the last step with a line at this time, on this node if one is given.
-    pub(super) fn at(&self, lines: &[TraceLine], at_ns: u64, node: Option<u8>) -> Option<usize> {
+    pub(crate) fn at(&self, lines: &[TraceLine], at_ns: u64, node: Option<u8>) -> Option<usize> {
         let is_on_node = |line: &TraceLine| node.is_none() || line.node() == node;
         let lines = lines.iter().rev().filter(|line| line.at_ns == at_ns && is_on_node(line));
         lines.filter_map(|line| self.step_of_line.get(&line.line).copied()).next()
     }
 
     /// Returns the step of each piece of evidence. A call is shown where it is answered.
-    pub(super) fn of_evidence(
+    pub(crate) fn of_evidence(
         &self,
         trace: &FailureTrace,
         violation: &Violation,

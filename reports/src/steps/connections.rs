@@ -1,58 +1,58 @@
 //! Follows the connections of programs: which write each read returns, and what is left open at the end.
 
-use super::steps::TraceStep;
+use super::TraceStep;
 use interregnum_core::{Activity, Link, NodeId};
 use interregnum_sim::cluster::event::EventKind as Kind;
 use std::collections::BTreeMap;
 
 /// One end of a TCP connection. Steps are named by their indices.
-pub(super) struct End<'t> {
-    pub(super) node: NodeId,
-    pub(super) link: Link,
-    pub(super) is_accepted: bool,
+pub(crate) struct End<'t> {
+    pub(crate) node: NodeId,
+    pub(crate) link: Link,
+    pub(crate) is_accepted: bool,
     /// False if the trace begins after the connection.
     has_beginning: bool,
-    pub(super) latest_step: usize,
+    pub(crate) latest_step: usize,
     /// Each write after its position in the stream.
     writes: Vec<(u64, usize, &'t [u8])>,
     /// The number of bytes of this end that the other one has read.
     read_count: u64,
     /// The first read since its latest write.
-    pub(super) unanswered: Option<(usize, &'t [u8])>,
+    pub(crate) unanswered: Option<(usize, &'t [u8])>,
     /// The number of steps in which it has read.
     reading_steps: usize,
     /// The step in which it was closed or has failed, or its process has stopped.
-    pub(super) ended_in: Option<usize>,
-    pub(super) has_read_end: bool,
+    pub(crate) ended_in: Option<usize>,
+    pub(crate) has_read_end: bool,
     /// The index of the other end.
-    pub(super) other: Option<usize>,
+    pub(crate) other: Option<usize>,
 }
 
 impl<'t> End<'t> {
     /// Returns true if it only receives, like one of the two connections between peers that each send on their own.
-    pub(super) const fn is_one_way(&self) -> bool {
+    pub(crate) const fn is_one_way(&self) -> bool {
         self.writes.is_empty() && self.reading_steps > 3
     }
 
     /// Returns the writes of which the other end has read nothing, each with its position.
-    pub(super) fn unread_writes(&self) -> &[(u64, usize, &'t [u8])] {
+    pub(crate) fn unread_writes(&self) -> &[(u64, usize, &'t [u8])] {
         let count = self.writes.partition_point(|(position, ..)| *position < self.read_count);
         if self.has_beginning { &self.writes[count..] } else { &[] }
     }
 }
 
 #[derive(Default)]
-pub(super) struct Connections<'t> {
-    pub(super) ends: Vec<End<'t>>,
+pub(crate) struct Connections<'t> {
+    pub(crate) ends: Vec<End<'t>>,
     /// The latest end with each node and link. Ports are used again.
     latest: BTreeMap<(NodeId, Link), usize>,
     /// For each read, by its step, link and position, the step of the write of its first byte.
-    pub(super) writers: BTreeMap<(usize, Link, u64), usize>,
+    pub(crate) writers: BTreeMap<(usize, Link, u64), usize>,
     /// For each step and link, the index of its end.
     by_step: BTreeMap<(usize, Link), usize>,
 }
 
-pub(super) const fn link_of(activity: &Activity) -> Option<Link> {
+pub(crate) const fn link_of(activity: &Activity) -> Option<Link> {
     use Activity::*;
     match activity {
         Connects(link) | Accepts(link) | EndsWriting(link) => Some(*link),
@@ -66,7 +66,7 @@ pub(super) const fn link_of(activity: &Activity) -> Option<Link> {
 impl<'t> Connections<'t> {
     /// Also makes each write the cause of the step that reads it, in place of the packet, which may be a repetition.
     /// The trace has no gap from the line `complete_from` on.
-    pub(super) fn follow(steps: &mut [TraceStep<'t>], complete_from: u64) -> Self {
+    pub(crate) fn follow(steps: &mut [TraceStep<'t>], complete_from: u64) -> Self {
         let mut connections = Self::default();
         for (index, step) in steps.iter_mut().enumerate() {
             // The reads and writes in a gap are unknown.
@@ -166,7 +166,7 @@ impl<'t> Connections<'t> {
     }
 
     /// Returns true if the other end has read nothing of this write by the end of the trace.
-    pub(super) fn is_unread(&self, step: usize, link: Link, position: u64) -> bool {
+    pub(crate) fn is_unread(&self, step: usize, link: Link, position: u64) -> bool {
         let end = self.by_step.get(&(step, link)).map(|end| &self.ends[*end]);
         end.and_then(|end| end.unread_writes().first()).is_some_and(|first| first.0 <= position)
     }

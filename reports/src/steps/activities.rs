@@ -1,7 +1,7 @@
 //! Says in words what a program has seen and done in a step.
 
+use super::TraceStep;
 use super::connections::link_of;
-use super::steps::TraceStep;
 use super::wording::{Narrator, is_sync};
 use crate::formatting::{format_count, format_number, printable_text};
 use crate::story::values::{round_times, words_in};
@@ -18,7 +18,7 @@ const MAX_LINE_CHARS: usize = 140;
 /// The most reads or writes in a row that are shown one by one.
 const MAX_PARTS: usize = 3;
 /// A read says when its bytes were sent if that was longer ago, and a write says that it was never read.
-pub(super) const LATE_NS: u64 = 50_000_000;
+pub(crate) const LATE_NS: u64 = 50_000_000;
 /// The most bytes of one read or write that a page shows, and the most of these for one step.
 const MAX_WHOLE_BYTES: usize = 64 << 10;
 const MAX_WHOLE_VALUES: usize = 4;
@@ -53,7 +53,7 @@ fn bytes_of(activity: &Activity) -> Option<&[u8]> {
 }
 
 /// Returns the words of an activity by which it can be related to others, such as keys and values.
-pub(super) fn words_of(activity: &Activity) -> Vec<String> {
+pub(crate) fn words_of(activity: &Activity) -> Vec<String> {
     match (LogLine::of(activity), bytes_of(activity)) {
         (Some(line), _) => words_in(line.text.as_bytes()),
         (None, Some(bytes)) => words_in(bytes),
@@ -62,7 +62,7 @@ pub(super) fn words_of(activity: &Activity) -> Vec<String> {
 }
 
 /// Returns a text that is the same for similar activities: their kind, and the first word of their data or their path.
-pub(super) fn shape_of(activity: &Activity) -> String {
+pub(crate) fn shape_of(activity: &Activity) -> String {
     let first_word = || {
         let first = words_of(activity).into_iter().next().unwrap_or_default();
         first.replace(|it: char| !it.is_alphabetic(), "")
@@ -85,7 +85,7 @@ pub(super) fn shape_of(activity: &Activity) -> String {
 }
 
 /// Returns true if an activity only opens or closes a connection in the usual way.
-pub(super) const fn is_formality(activity: &Activity) -> bool {
+pub(crate) const fn is_formality(activity: &Activity) -> bool {
     match activity {
         Activity::Connects(_) | Activity::Accepts(_) | Activity::EndsWriting(_) => true,
         Activity::Closes { unread, .. } => *unread == 0,
@@ -135,7 +135,7 @@ fn data_of(run: &[Placed<'_>]) -> String {
 }
 
 /// Both ends give a connection the same name.
-pub(super) fn name_of(link: Link) -> String {
+pub(crate) fn name_of(link: Link) -> String {
     let Link { own_port, peer_port, .. } = link;
     format!(
         "{}{}↔{}",
@@ -146,7 +146,7 @@ pub(super) fn name_of(link: Link) -> String {
 }
 
 /// Returns the data and the lines of a step that its words do not show in full.
-pub(super) fn whole_values(step: &TraceStep<'_>) -> Vec<String> {
+pub(crate) fn whole_values(step: &TraceStep<'_>) -> Vec<String> {
     let mut values = Vec::new();
     let activities = Vec::from_iter(step.activities());
     for run in activities.chunk_by(|one, next| continues(one, next)) {
@@ -175,7 +175,7 @@ pub(super) fn whole_values(step: &TraceStep<'_>) -> Vec<String> {
 
 impl<'t> Narrator<'_, 't> {
     /// Describes a step of a program. `followed` has the lines that are never left out.
-    pub(super) fn describe_program(&self, index: usize, followed: &BTreeSet<u64>) -> String {
+    pub(crate) fn describe_program(&self, index: usize, followed: &BTreeSet<u64>) -> String {
         let step = &self.steps.all[index];
         let mut clauses = Vec::new();
         let mut pending = Vec::<Placed<'t>>::new();
@@ -220,7 +220,7 @@ impl<'t> Narrator<'_, 't> {
     }
 
     /// Describes one activity without its step.
-    pub(super) fn describe_activity(&self, index: usize, placed: Placed<'_>) -> String {
+    pub(crate) fn describe_activity(&self, index: usize, placed: Placed<'_>) -> String {
         self.words_for(index, &[placed], &mut None)
     }
 

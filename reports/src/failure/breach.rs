@@ -1,0 +1,67 @@
+//! Explains the longest wait of a run that has broken a limit, like a stall that has come to an end.
+
+use super::habits::Habits;
+use super::suspects::Circumstances;
+use crate::steps::Steps;
+use crate::steps::wording::Narrator;
+use crate::story::node_names::Names;
+use crate::story::words::time;
+use crate::story::{Breach, Story};
+use interregnum_core::NodeSet;
+use interregnum_sim::campaign::recording::FailureTrace;
+use interregnum_sim::campaign::recording::window::Window;
+use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::outcome::Outcome;
+use std::collections::BTreeSet;
+
+/// The processes are looked at before the last of these parts of the wait, in which they are already recovering.
+const PARTS_OF_WAIT: u64 = 5;
+/// The steps of this time before the wait show what is usual.
+const LEAD_NS: u64 = 10_000_000_000;
+
+impl Breach {
+    const fn looked_at_ns(&self) -> u64 {
+        self.until_ns - (self.until_ns - self.from_ns) / PARTS_OF_WAIT
+    }
+
+    /// Returns the part of the run that [`Self::describe`] needs.
+    pub(crate) fn window(&self) -> Window {
+        let mut window = Window::default();
+        window.from = TrueTime(self.from_ns.saturating_sub(LEAD_NS));
+        window.until = Some(TrueTime(self.looked_at_ns()));
+        window.stall_since = Some(TrueTime(self.from_ns));
+        window
+    }
+
+    /// Says where the processes stand during the wait.
+    pub(crate) fn describe(
+        &self,
+        story: &Story,
+        outcome: &Outcome,
+        trace: &FailureTrace,
+        nodes: Names<'_>,
+    ) -> Vec<String> {
+        let at_ns = self.looked_at_ns();
+        let steps = Steps::of(trace, at_ns);
+        let habits = Habits::of(&steps, self.from_ns, 0);
+        let faults = trace.faults.iter().filter(|it| it.has_effect && it.at_ns <= at_ns);
+        let lasting = faults.filter(|it| it.ended_at_ns.is_none_or(|end| end > self.from_ns));
+        let circumstances = Circumstances {
+            steps: &steps,
+            habits: Some(&habits),
+            failed_call: None,
+            named: NodeSet::EMPTY,
+            leaders: story.leaders_at(outcome, at_ns),
+            hit: lasting.map(|fault| fault.nodes).collect(),
+            unhealed: NodeSet::EMPTY,
+        };
+        // The story is the main part here, so one suspect is enough.
+        let mut suspects = circumstances.suspects();
+        suspects.truncate(1);
+        let narrator = Narrator { steps: &steps, names: BTreeSet::new(), nodes, usual_lines: None };
+        let (from, until) = (time(self.from_ns), time(self.until_ns));
+        let heading = format!("The longest wait lasts from {from} to {until}. At {}:", time(at_ns));
+        let lines = narrator.describe_machines(&suspects, Some(&habits), NodeSet::EMPTY);
+        [heading].into_iter().chain(lines).collect()
+    }
+}
