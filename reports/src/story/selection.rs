@@ -22,6 +22,8 @@ pub(crate) struct Offer<'f> {
     pub(crate) rank: Option<usize>,
     /// Orders the moments of one instant.
     pub(crate) place: usize,
+    /// The line of the trace after which the system has told the moment.
+    pub(crate) line: Option<u64>,
     pub(crate) nodes: NodeSet,
     pub(crate) fault: Option<&'f TracedFault>,
     /// False for a fault without which the run would have been the same.
@@ -47,6 +49,7 @@ impl Offer<'_> {
             moment,
             rank: None,
             place: if is_first { 1 } else { usize::MAX },
+            line: None,
             nodes: NodeSet::EMPTY,
             fault: None,
             has_effect: true,

@@ -205,10 +205,11 @@ fn told_offers<'c>(
     breach: Option<&Breach>,
 ) -> Vec<Offer<'c>> {
     let mut offers = Vec::new();
-    let mut add = |at_ns: u64, kind: MomentKind, subject: String, text: &str| {
+    let mut add = |at_ns: u64, kind: MomentKind, subject: String, text: &str, line| {
         let named =
             if kind == MomentKind::System { words.names.in_clause(text) } else { text.to_owned() };
         let mut offer = Offer::new(at_ns, kind, subject + &fold_runs_of_nodes(&named));
+        offer.line = line;
         offer.nodes = tokens(text).filter_map(node_in).collect();
         offer.names = names_in(text).collect();
         offer.pattern = text.replace(char::is_numeric, "");
@@ -217,28 +218,28 @@ fn told_offers<'c>(
     };
     let mut last_claims = BTreeMap::new();
     for (at_ns, entry) in &chronicle.entries {
-        if let Entry::Told(text) = entry {
-            add(*at_ns, MomentKind::System, String::new(), &readable(text));
+        if let Entry::Told(told) = entry {
+            add(*at_ns, MomentKind::System, String::new(), &readable(&told.words), told.line);
         } else if let Entry::QueueGrows { node, kind, filler, wait } = *entry {
             let text = describe_queue(node, kind, filler, &format_length(wait.as_nanos()));
-            add(*at_ns, MomentKind::System, String::new(), &text);
+            add(*at_ns, MomentKind::System, String::new(), &text, None);
         } else if let Entry::QueueDrained { node, kind, longest_wait } = *entry {
             let place = if kind == QueueKind::Links { "at the links of" } else { "of" };
             let wait = format_length(longest_wait.as_nanos());
             let text = format!("the queue {place} {node} has drained, after waits of up to {wait}");
-            add(*at_ns, MomentKind::System, String::new(), &text);
+            add(*at_ns, MomentKind::System, String::new(), &text, None);
         } else if let Entry::Claim(process, fact) = entry
             && let Some(kind) = tokens(fact).next()
             && last_claims.insert(process, kind) != Some(kind)
         {
             let subject = format!("{} claims ", words.names.of_process(*process));
             let fact = debug_tree::abridged(fact, MAX_CLAIM_CHARS, &BTreeSet::new());
-            add(*at_ns, MomentKind::Claim, subject, &fact);
+            add(*at_ns, MomentKind::Claim, subject, &fact, None);
         }
     }
-    for (at_ns, text) in &chronicle.details {
+    for (at_ns, told) in &chronicle.details {
         if words.outcome.violation.is_some() || breach.is_some_and(|it| it.is_near(*at_ns)) {
-            add(*at_ns, MomentKind::System, String::new(), &readable(text));
+            add(*at_ns, MomentKind::System, String::new(), &readable(&told.words), told.line);
         }
     }
     offers

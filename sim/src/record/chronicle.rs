@@ -4,7 +4,7 @@ use super::traced::TracedFault;
 use crate::check::{RoleLane, View};
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{CrashCause, Event};
-use crate::cluster::{QueueFiller, QueueKind};
+use crate::cluster::{QueueFiller, QueueKind, TraceMark};
 use crate::system::{Moments, Storyteller};
 use interregnum_core::{Machine, NodeId, NodeSet, ProcessId, Span};
 use std::collections::{BTreeMap, VecDeque};
@@ -28,7 +28,7 @@ pub struct Chronicle {
     /// True if early entries were dropped.
     pub lacks_beginning: bool,
     /// The last moments that only explanations show.
-    pub details: VecDeque<(u64, String)>,
+    pub details: VecDeque<(u64, Clause)>,
     /// The last lines of real programs that the test has chosen for the story.
     pub lines: VecDeque<(u64, NodeId, String)>,
     /// The faults that have begun.
@@ -46,6 +46,22 @@ pub struct Chronicle {
     claim_count: usize,
     descriptions: BTreeMap<NodeId, String>,
     cut_links: Vec<NodeSet>,
+}
+
+/// The words of a system for one moment.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Clause {
+    /// The words.
+    pub words: String,
+    /// The latest line at that moment, if the run has a trace. It orders the moments of one instant.
+    pub line: Option<u64>,
+}
+
+impl Clause {
+    pub(crate) fn new(words: String, TraceMark(line_count): TraceMark) -> Self {
+        Self { words, line: line_count.map(|count| u64::from(count.get() - 1)) }
+    }
 }
 
 /// One thing that has happened.
@@ -69,7 +85,7 @@ pub enum Entry {
     /// The process has reported this fact. Only systems without a storyteller have such entries.
     Claim(ProcessId, String),
     /// The system has told this moment.
-    Told(String),
+    Told(Clause),
     /// A queue has become long. Its oldest message has waited for the time `wait`.
     #[expect(missing_docs, reason = "the fields say what the variant's line says")]
     QueueGrows { node: NodeId, kind: QueueKind, filler: QueueFiller, wait: Span },
@@ -133,16 +149,16 @@ impl Chronicle {
     }
 
     /// Adds the moments of a storyteller. Returns true if one of them is important.
-    pub(crate) fn add_moments(&mut self, now: TrueTime, moments: Moments) -> bool {
+    pub(crate) fn add_moments(&mut self, now: TrueTime, mark: TraceMark, moments: Moments) -> bool {
         for words in moments.details {
             if self.details.len() == MAX_DETAILS {
                 self.details.pop_front();
             }
-            self.details.push_back((now.0, words));
+            self.details.push_back((now.0, Clause::new(words, mark)));
         }
         let has_important = !moments.important.is_empty();
         for words in moments.important {
-            self.add(now, Entry::Told(words));
+            self.add(now, Entry::Told(Clause::new(words, mark)));
         }
         has_important
     }

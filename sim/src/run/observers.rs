@@ -13,7 +13,7 @@ use crate::liveness::{Liveness, ServiceGuarantee};
 use crate::measure::latency::Outage;
 use crate::measure::{Accumulator, Answer, CALL_KINDS, Subject};
 use crate::plan::CALM_FAULT;
-use crate::record::chronicle::{Chronicle, Entry};
+use crate::record::chronicle::{Chronicle, Clause, Entry};
 use crate::record::highlights::Highlights;
 use crate::record::trace::RunPosition;
 use crate::record::trace::{Meaning, Tracer, describe_fault_start};
@@ -297,7 +297,7 @@ impl<'r, M: Machine> Observers<'r, M> {
         {
             let mut moments = Moments::default();
             storyteller.after_step(process, View::new(cluster, now), &mut moments);
-            chronicle.add_moments(now, moments);
+            chronicle.add_moments(now, self.latest_mark, moments);
         }
         self.show_to_step_watchers(cluster, now, process, |check, view, report| {
             check.after_step(process, view, report)
@@ -502,7 +502,10 @@ impl<'r, M: Machine> Observers<'r, M> {
                 event.kind(),
                 EventKind::FaultBegan | EventKind::FaultEnded | EventKind::Calm
             );
-            if chronicle.add_moments(now, moments) || changes_process || changes_faults {
+            if chronicle.add_moments(now, self.latest_mark, moments)
+                || changes_process
+                || changes_faults
+            {
                 chronicle.describe_nodes(now, &**storyteller);
             }
         } else if let Event::Fact { process, fact } = event {
@@ -579,7 +582,8 @@ impl<'r, M: Machine> Observers<'r, M> {
             if let Some(chronicle) = &mut self.chronicle {
                 // Those of a node are changes of leaders, which the lanes tell.
                 if highlight.node.is_none() {
-                    chronicle.add(now, Entry::Told(highlight.what.clone()));
+                    let clause = Clause::new(highlight.what.clone(), self.latest_mark);
+                    chronicle.add(now, Entry::Told(clause));
                 }
                 if let Some(storyteller) = &self.storyteller {
                     chronicle.describe_nodes(now, &**storyteller);

@@ -16,7 +16,7 @@ use crate::cluster::property_time::PropertyTime;
 use crate::cluster::{ArrivedReply, Miss, Sent, call_id};
 use crate::outcome::Observed;
 use crate::plan::PlannedFault;
-use crate::record::chronicle::Entry;
+use crate::record::chronicle::{Clause, Entry};
 use crate::run::view::RunView;
 use crate::scenario::{ChaosKind, Fault, ScenarioChecker, SystemNames};
 use crate::system::System;
@@ -172,7 +172,7 @@ impl<S: System> Run<'_, S> {
         if let Some(chronicle) = &mut self.timeline.observers.chronicle {
             let [senders, receivers] = [senders, receivers].map(|it| list_in_words(it, "and"));
             let words = format!("the script {verb} {count} from {senders} to {receivers}");
-            chronicle.add(now, Entry::Told(words));
+            chronicle.add(now, Entry::Told(Clause { words, line: None }));
         }
     }
 

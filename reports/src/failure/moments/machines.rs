@@ -96,6 +96,7 @@ impl FailureStory<'_, '_> {
             self.add(REQUIRED, at_ns, usize::MAX, what).moment.evidence = Some(String::new());
         }
         self.place_crashes();
+        self.place_told_moments();
         self.rank_faults(&|_, _| false);
         if let Some(stall) = origin.stall {
             self.rank_ends_of_stall(stall.onset_ns);
@@ -122,6 +123,18 @@ impl FailureStory<'_, '_> {
             let last = after.iter().rev().take(MAX_MOMENTS_OF_STALL);
             for (place, index) in before.last().into_iter().chain(first).chain(last).enumerate() {
                 self.offers[*index].raise_to(RELATED + 2 * place);
+            }
+        }
+    }
+
+    /// Puts each moment that the system has told just after its step. If only a lower layer sees the input of that step, then the
+    /// moment stands for the input, and comes first.
+    fn place_told_moments(&mut self) {
+        let steps = self.narrator.steps;
+        for offer in &mut self.offers {
+            if let Some(index) = offer.line.and_then(|line| steps.step_of_line.get(&line)) {
+                let is_input = steps.all[*index].first().wording == Wording::LowerLayer;
+                offer.place = index + if is_input { 2 } else { 3 };
             }
         }
     }
