@@ -29,6 +29,7 @@ mod pipeline;
 mod planning;
 mod process;
 mod programs;
+mod questions;
 mod report;
 mod schema;
 mod self_test;

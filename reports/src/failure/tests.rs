@@ -1,5 +1,5 @@
 use super::*;
-use crate::story::debug_tree::{changes, describe};
+use crate::story::debug_tree::{changes, contrasted, describe, field, unfolded};
 use crate::story::values::{cut, names_in, readable, round_times, tokens};
 use crate::test_data;
 use interregnum_core::NodeSet;
@@ -220,9 +220,8 @@ fn a_stall_names_the_oldest_open_call_and_each_state() {
     let outcome =
         Outcome { observed: Observed::Stalled, ..failed(&trace, "no answer", Vec::new()) };
     let expected = [
-        "The oldest open call is client 2's Put(5), at n1 since 3ms.",
-        "n1 made its last step at 4ms, and has armed Retry for 250ms: waiting",
-        "n0 is down",
+        "n1 has not answered client 2's Put(5) since 3ms.",
+        "n1 has armed Retry for 250ms: waiting",
     ];
     assert_eq!(explained(&outcome, &trace).leads, expected);
 }
@@ -253,7 +252,7 @@ fn a_stall_is_followed_to_the_process_that_has_changed_its_habits() {
     let (outcome, trace) = stuck_leader();
     let story = explained(&outcome, &trace).story.unwrap();
     for sentence in [
-        "Clients wait for n0, which refers them to n2.",
+        "n1 has no timer: log: Open",
         "n2 differs from n0, n1 (their value → its own): log: Open → Full",
         "n2 no longer writes Entry since 60ms, although it still gets the call Put.",
     ] {
@@ -262,6 +261,77 @@ fn a_stall_is_followed_to_the_process_that_has_changed_its_habits() {
     assert!(story.moments.iter().any(|it| it.what.ends_with("[log: Open → Full]")), "{story:#?}");
     let mut texts = story.moments.iter().map(|moment| &moment.what).chain(&story.notes);
     assert!(!texts.any(|text| text.contains("Ping")), "{story:#?}");
+}
+
+/// n0 asks n1 again and again, in vain. n1 has answered until the step `silencing`, and n2 only ticks.
+fn stall_after(silencing: &str) -> (Outcome, FailureTrace) {
+    let asking = "n2 fired Tick => idle\nn0 fired Retry\nn0<n1 sent Fetch => waits\nn1<n0 delivered Fetch";
+    let answered = format!("{asking}\nn1<n0 sent Data => serves\n").repeat(20);
+    let ignored = format!("{asking} => serves\n").repeat(40);
+    let mut trace = trace(format!("{answered}{silencing}\n{ignored}").trim_end());
+    for (number, end) in trace.step_ends.iter_mut().enumerate() {
+        if end.process == "n1" {
+            end.whole_state = Some(format!("Server {{ pause: {number} }}"));
+        } else {
+            end.timers = vec![("Tick".to_owned(), u64::MAX)];
+        }
+    }
+    let mut outcome =
+        Outcome { observed: Observed::Stalled, ..failed(&trace, "no data", Vec::new()) };
+    outcome.latency.outages = vec![Outage { at_ns: 61_000_000, lasted_ns: 1_000_000_000 }];
+    (outcome, trace)
+}
+
+#[test]
+fn the_process_that_owes_an_answer_comes_first_with_the_field_that_it_changes_in_its_place() {
+    let (outcome, trace) = stall_after("n1 fired Tick => serves");
+    let notes = explained(&outcome, &trace).story.unwrap().notes;
+    let expected = [
+        "n1 has no timer, and last sent Data at 60ms: serves",
+        "n1 no longer sends Data since 60ms, although it still gets Fetch.",
+        "n1, 40 times since 64ms: gets Fetch from n0 [pause: 177 → 180]",
+    ];
+    assert_eq!(notes[..3], expected);
+    assert!(["n0 ", "n2 "].iter().all(|name| notes.iter().any(|it| it.starts_with(name))));
+}
+
+#[test]
+fn the_step_of_another_process_that_has_set_a_value_is_shown() {
+    let ticks = "n1 fired Beat\nn1<n2 sent Ping => head: n2, beats: NUMBER\n";
+    let ticks = String::from_iter((1..50).map(|it| ticks.replace("NUMBER", &it.to_string())));
+    let trace = trace(&format!(
+        "n1 booted life 1 => head: n1, beats: 0
+         n0 booted life 1 => chain: [n1, n2]
+         n0 fired Suspect
+         n0<n1 sent Head(n2) => chain: [n2]
+         n1<n0 delivered Head(n2) ^3 => head: n2, beats: 0
+         {ticks}n1 fired Fail"
+    ));
+    let mut outcome = failed(&trace, "wrong", Vec::new());
+    outcome.violation.as_mut().unwrap().nodes = vec![1];
+    let moments = explained(&outcome, &trace).story.unwrap().moments;
+    let decision = "n0 wakes for its timer Suspect: sends Head(n2) to n1 [chain[0]: -n1]";
+    assert!(moments.iter().any(|moment| moment.what == decision), "{moments:#?}");
+}
+
+#[test]
+fn two_long_values_are_shown_where_they_differ() {
+    let trace = trace("n0 fired Check");
+    let piece = |words: &str, step: u8| {
+        let what = format!("{words} Table {{ rows: {:?}, stable: At {{ step: {step} }} }}", [7; 500]);
+        Evidence { at_ns: 0, node: Some(0), what }
+    };
+    let outcome = failed(&trace, "wrong", vec![piece("should have", 20), piece("has", 30)]);
+    let expected =
+        ["at 0s n0: should have Table {stable.step: 20, …}", "at 0s n0: has Table {stable.step: 30, …}"];
+    assert_eq!(explained(&outcome, &trace).leads, expected);
+}
+
+#[test]
+fn a_field_is_found_at_any_depth_and_the_outermost_wins() {
+    let state = r#"A { note: "term: 9", log: Some(B { term: 2, disk: C { end: 7 } }), term: 3 }"#;
+    let found = ["term", "log.term", "end", "log.end", "erm"].map(|path| field(state, path));
+    assert_eq!(found, [Some("3"), Some("2"), Some("7"), Some("7"), None]);
 }
 
 #[test]
@@ -499,6 +569,9 @@ proptest! {
         prop_assert!(cut(&one, max_chars, &names_in(&other).collect()).chars().count() <= 3 * max_chars + 12);
         prop_assert!(changes(&one, &one).is_empty());
         changed(&one, &other);
+        contrasted(&one.repeat(9), &other);
+        prop_assert!(field(&one, "a").is_none_or(|value| one.contains(value)));
+        prop_assert!(!unfolded(&one, max_chars, 2).is_empty());
         prop_assert!(outline(&one).len() <= 2 * one.len());
     }
 

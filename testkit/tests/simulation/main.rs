@@ -481,7 +481,7 @@ fn a_stall_names_whom_its_faults_hit_and_gives_no_row_to_routine_ticks() {
         "loss on client 0",
         "nothing gets through between n0 and n1, n2",
         "n2 gets the call () from client 0: no visible effect",
-        "The oldest open call is client 0's",
+        "has not answered client 0's",
         "`clients are served` was not met in time",
     ];
     let message = failure(mute.faults([Fault::loss(Target::client(0), 50), cut]), 0..1, &parts);

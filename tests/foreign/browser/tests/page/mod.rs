@@ -200,6 +200,12 @@ impl Page {
         self.tab.click_point(point).expect("a click");
     }
 
+    /// Applies the style for printers.
+    pub(crate) fn prepare_for_print(&self) {
+        let media = Emulation::SetEmulatedMedia { media: Some("print".to_owned()), features: None };
+        self.tab.call_method(media).expect("a medium");
+    }
+
     /// Presses a key, such as `ArrowRight`.
     pub(crate) fn press(&self, key: &str) {
         self.tab.press_key(key).expect("a key");
