@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 fn scenario() -> Folder {
     let scenario = json!({
         "version": 1, "system": "paxos", "cluster": { "nodes": 3 }, "duration": "4s",
-        "network": { "delay": "10ms" },
+        "network": { "delay": { "min": "10ms", "mean": "10ms" } },
         "workload": { "clients": 1 },
         "faults": [{ "at": "2s", "for": "1s", "crash": { "target": { "node": 0 } } }],
     });

@@ -49,6 +49,28 @@ fn a_summary_names_what_was_not_tried() {
 }
 
 #[test]
+fn the_third_tick_fails() {
+    let low = idle(1).invariant("low", (), |(), cluster| cluster.all(|node| node.number < 3));
+    println!("{}", failure(low.random_faults([]), 0..1, &[]));
+}
+
+#[test]
+fn a_failure_says_how_to_ask_and_answers() {
+    for (name, value, expected) in [
+        ("INTERREGNUM_AT", "", "To look closer, also set INTERREGNUM_AT=TIME"),
+        ("INTERREGNUM_AT", "", "break at `window::before_event`"),
+        ("INTERREGNUM_AT", "45ms", "n0 runs; its timer is due in 15ms"),
+        ("INTERREGNUM_AT", "45ms", "number: 2"),
+        ("INTERREGNUM_FIELD", "number", "40ms: n0 wakes for its timer [number: 1 → 2]"),
+        ("INTERREGNUM_CAUSE", "2", "The steps that led to event 2"),
+        ("INTERREGNUM_CAUSE", "soon", "INTERREGNUM_CAUSE=soon: expected the number of an event"),
+    ] {
+        let (_, text) = output_of("the_third_tick_fails", name, value);
+        assert!(text.contains(expected), "no `{expected}` in {text}");
+    }
+}
+
+#[test]
 fn a_mistyped_variable_is_an_error() {
     for (name, expected) in
         [("INTERREGNUM_BUG", "only `rewinds`"), ("INTERREGNUM_SCALE", "a whole number")]

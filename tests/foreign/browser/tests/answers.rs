@@ -46,8 +46,8 @@ fn first_screen(page: &Page) -> String {
 
 fn two_leaders() -> Value {
     json!({
-        "version": 1, "title": "Two leaders", "system": "election", "cluster": { "nodes": 3 },
-        "mutant": "election/counts-old-votes", "chaos": { "for": "20s" },
+        "version": 1, "title": "Two leaders", "system": "leadership", "cluster": { "nodes": 3 },
+        "mutant": "leadership/new-session-frees-roles", "chaos": { "for": "20s" },
     })
 }
 
@@ -57,10 +57,10 @@ fn broken_limit() -> Value {
         "version": 1, "title": "A tight limit", "system": "leadership", "cluster": { "nodes": 3 }, "duration": "14s",
         "workload": { "roles": 1, "leaves": "0%", "pause": "200ms" },
         "faults": [
-            { "at": "2s", "for": "1s", "delay": { "target": "all", "extra": "1ms" } },
+            { "at": "2s", "for": "1s", "delay": { "target": "all", "extra": { "min": "1ms", "mean": "1ms" } } },
             { "at": "5s", "for": "6s", "crash": { "target": { "node": 0 } } },
         ],
-        "expect": { "at_most": { "longest_time_without_leader": "1s" } },
+        "expect": { "at_most": { "time_without_leader": "1s" } },
     })
 }
 
@@ -68,7 +68,7 @@ fn broken_limit() -> Value {
 #[ignore = "needs Chromium (.ci/nightly foreign-crates)"]
 fn a_reduced_run_is_called_so_and_its_command_names_an_existing_file() {
     let chromium = Chromium::start();
-    let run = report(&["run", "FILE", "--seeds", "60", "--reduction", "10%"], &two_leaders());
+    let run = report(&["run", "FILE", "--seeds", "12", "--reduction", "10%"], &two_leaders());
     let page = open(&chromium, &run, "index.html", View::default());
     let screen = first_screen(&page);
     assert!(screen.contains("This is the reduced run. It fails at"), "{screen}");
@@ -78,7 +78,7 @@ fn a_reduced_run_is_called_so_and_its_command_names_an_existing_file() {
         assert!(headings.contains(heading), "{headings}");
     }
 
-    let args = ["fuzz", "FILE", "--runs", "60", "--seed", "0", "--reduction", "10%"];
+    let args = ["fuzz", "FILE", "--seeds", "0..12", "--reduction", "10%"];
     let campaign = report(&args, &two_leaders());
     let link = "document.querySelector('a[href^=findings]').getAttribute('href')";
     let finding = open(&chromium, &campaign, "index.html", View::default()).text(link);
@@ -121,7 +121,7 @@ fn a_broken_limit_opens_at_its_cause_and_its_bar_is_as_long_as_the_measure() {
     let results = std::fs::read_to_string(run.path().join("out/results.json")).unwrap();
     let results: Value = serde_json::from_str(&results).unwrap();
     let mut values = results["runs"][0]["measures"]["values"].as_array().unwrap().iter();
-    let measure = values.find(|it| it["name"] == "longest_time_without_leader").unwrap();
+    let measure = values.find(|it| it["name"] == "time_without_leader").unwrap();
     let error_ns = measure["value"].as_u64().unwrap().abs_diff(bar_ns.parse().unwrap());
     assert!(error_ns < 10_000_000, "{bar_ns} and {measure}");
 }
@@ -184,7 +184,7 @@ fn a_phone_shows_whole_labels_and_a_printer_the_names_of_invariants() {
 #[ignore = "needs Chromium (.ci/nightly foreign-crates)"]
 fn the_first_screen_has_the_answer() {
     let chromium = Chromium::start();
-    let args = ["compare", FAILOVER, "paxos/leader-falls.json", "--seeds", "3"];
+    let args = ["compare", FAILOVER, "paxos/failover.json", "--seeds", "3"];
     let page = open(&chromium, &report(&args, &Value::Null), "index.html", View::default());
     let screen = first_screen(&page);
     assert!(screen.starts_with("Interregnum 0.") && screen.contains("the median is"), "{screen}");
@@ -196,7 +196,7 @@ fn the_first_screen_has_the_answer() {
     let links = "[...document.querySelectorAll('header a')].map(it => it.hash).join()";
     assert_eq!(page.text(links), "#s0,#s1");
 
-    let missed = report(&["run", "FILE", "--seeds", "8"], &two_leaders());
+    let missed = report(&["run", "FILE", "--seeds", "3"], &two_leaders());
     let screen = first_screen(&open(&chromium, &missed, "index.html", View::default()));
     assert!(screen.contains("passed") && screen.contains("no check has caught it"), "{screen}");
 }
