@@ -31,7 +31,9 @@ fn trace(folder: &Folder, until: &str) -> Vec<Value> {
 fn a_snapshot_has_the_processes_messages_and_faults_of_its_time() {
     let folder = scenario();
     let during = replay(&folder, &["--at", "2500ms"]);
-    for part in ["n0 is down", "n1 runs; Round is due in", "Faults in force:\n  since 2s: crash on n0"] {
+    for part in
+        ["n0 is down", "n1 runs; Round is due in", "Faults in force:\n  since 2s: crash on n0"]
+    {
         assert!(during.contains(part), "no `{part}` in {during}");
     }
     let after = replay(&folder, &["--at", "3500ms", "--node", "n0"]);
@@ -51,6 +53,14 @@ fn a_snapshot_has_the_processes_messages_and_faults_of_its_time() {
 }
 
 #[test]
+fn a_paused_process_keeps_its_timer() {
+    let pause = json!({ "at": "1s", "for": "1s", "pause": { "target": { "node": 0 } } });
+    let scenario = json!({ "version": 1, "system": "paxos", "duration": "3s", "faults": [pause] });
+    let text = replay(&Folder::with("a.json", &scenario), &["--at", "1900ms", "--node", "n0"]);
+    assert!(text.contains("n0 is paused; Round is due\n"), "{text}");
+}
+
+#[test]
 fn a_snapshot_names_a_write_until_it_is_durable() {
     let folder = scenario();
     let lines = trace(&folder, "1s");
@@ -58,7 +68,8 @@ fn a_snapshot_names_a_write_until_it_is_durable() {
     let at_ns = durable["at_ns"].as_u64().unwrap();
     let node = durable["process"].as_str().unwrap();
     let has_write = |at_ns: u64| {
-        replay(&folder, &["--at", &format!("{at_ns}ns"), "--node", node]).contains("unsynced writes")
+        replay(&folder, &["--at", &format!("{at_ns}ns"), "--node", node])
+            .contains("unsynced writes")
     };
     assert_eq!([has_write(at_ns - 1), has_write(at_ns)], [true, false]);
 }
@@ -69,7 +80,7 @@ fn the_history_of_a_field_has_only_its_changes() {
     let text = in_one_row(&replay(&folder, &["--field", "promised", "--node", "n1"]));
     assert!(text.contains("n1 gets Prepare") || text.contains("sends Prepare"), "{text}");
     assert!(text.matches("event ").count() < 10 && !text.contains(": n2 "), "{text}");
-    assert_eq!(text.matches("event ").count(), text.matches("[promised").count(), "{text}");
+    assert_eq!(text.matches("event ").count(), 1 + text.matches("[promised").count(), "{text}");
 
     let (exit, _, error) = interregnum(&["replay", &folder.arg("a.json"), "--field", "promisd"]);
     assert!(exit == Exit::Usage && error.contains("did you mean `promised`?"), "{error}");
@@ -102,7 +113,8 @@ fn branches_fail_only_with_the_bug_and_more_often_the_later_they_begin() {
         let at = format!("{at_ns}ns");
         let options = ["replay", bug, "--branch", &at, "--branches", "6"];
         let (_, text, error) = interregnum(&[&options, further].concat());
-        let count = text.strip_suffix(" of 6 continuations.\n").and_then(|it| it.rsplit(' ').next());
+        let count =
+            text.strip_suffix(" of 6 continuations.\n").and_then(|it| it.rsplit(' ').next());
         count.unwrap_or_else(|| panic!("{text}{error}")).parse().unwrap()
     };
     assert_eq!(failing(failed_at_ns - 1, &[]), 6);

@@ -404,16 +404,16 @@ pub(crate) struct ReplayArgs {
 pub(crate) struct QuestionArgs {
     /// Print all processes at this virtual time: their states, timers and unsynced writes, the messages on their way, and the
     /// faults in force.
-    #[arg(long, value_name = "TIME")]
+    #[arg(long, value_name = "TIME", conflicts_with_all = ["from", "until"])]
     pub(crate) at: Option<Duration>,
     /// Print the steps that change this field of a process's state: term, or log.commit. --node, --from and --until select some.
     #[arg(long, value_name = "NAME")]
     pub(crate) field: Option<String>,
     /// Print the steps that led to the event with this number.
-    #[arg(long, value_name = "EVENT")]
+    #[arg(long, value_name = "EVENT", conflicts_with_all = ["from", "until", "nodes"])]
     pub(crate) cause: Option<u64>,
     /// Continue the run from this virtual time with other random choices, and print how many continuations fail.
-    #[arg(long, value_name = "TIME")]
+    #[arg(long, value_name = "TIME", conflicts_with_all = ["from", "until", "nodes"])]
     pub(crate) branch: Option<Duration>,
 }
 

@@ -29,6 +29,7 @@ impl Breach {
         let mut window = Window::default();
         window.from = TrueTime(self.from_ns.saturating_sub(LEAD_NS));
         window.until = Some(TrueTime(self.looked_at_ns()));
+        window.snapshot_times = Vec::from_iter(window.until);
         window.stall_since = Some(TrueTime(self.from_ns));
         window
     }
@@ -60,7 +61,12 @@ impl Breach {
         suspects.truncate(1);
         let narrator = Narrator { steps: &steps, names: BTreeSet::new(), nodes, usual_lines: None };
         let (from, until) = (time(self.from_ns), time(self.until_ns));
-        let heading = format!("The longest wait lasts from {from} to {until}. At {}:", time(at_ns));
+        let wait = match &self.role {
+            Some(role) => format!("time in which `{role}` is vacant"),
+            None => "outage".to_owned(),
+        };
+        let heading =
+            format!("The longest {wait} lasts from {from} to {until}. At {}:", time(at_ns));
         let lines = narrator.describe_machines(&suspects, Some(&habits), NodeSet::EMPTY);
         [heading].into_iter().chain(lines).collect()
     }

@@ -211,7 +211,7 @@ impl Narrator<'_, '_> {
             return String::new();
         };
         let state = with_all_fields(&end.state, max_chars, &self.names);
-        format!(": {}", self.readable(&state, self.latest_line(name)))
+        format!(": {}", self.nodes.in_value(&state, end.clock))
     }
 
     /// Gives the conditions of the processes of a stall with programs, and what those repeat.

@@ -265,7 +265,8 @@ fn a_stall_is_followed_to_the_process_that_has_changed_its_habits() {
 
 /// n0 asks n1 again and again, in vain. n1 has answered until the step `silencing`, and n2 only ticks.
 fn stall_after(silencing: &str) -> (Outcome, FailureTrace) {
-    let asking = "n2 fired Tick => idle\nn0 fired Retry\nn0<n1 sent Fetch => waits\nn1<n0 delivered Fetch";
+    let asking =
+        "n2 fired Tick => idle\nn0 fired Retry\nn0<n1 sent Fetch => waits\nn1<n0 delivered Fetch";
     let answered = format!("{asking}\nn1<n0 sent Data => serves\n").repeat(20);
     let ignored = format!("{asking} => serves\n").repeat(40);
     let mut trace = trace(format!("{answered}{silencing}\n{ignored}").trim_end());
@@ -318,12 +319,15 @@ fn the_step_of_another_process_that_has_set_a_value_is_shown() {
 fn two_long_values_are_shown_where_they_differ() {
     let trace = trace("n0 fired Check");
     let piece = |words: &str, step: u8| {
-        let what = format!("{words} Table {{ rows: {:?}, stable: At {{ step: {step} }} }}", [7; 500]);
+        let what =
+            format!("{words} Table {{ rows: {:?}, stable: At {{ step: {step} }} }}", [7; 500]);
         Evidence { at_ns: 0, node: Some(0), what }
     };
     let outcome = failed(&trace, "wrong", vec![piece("should have", 20), piece("has", 30)]);
-    let expected =
-        ["at 0s n0: should have Table {stable.step: 20, …}", "at 0s n0: has Table {stable.step: 30, …}"];
+    let expected = [
+        "at 0s n0: should have Table {stable.step: 20, …}",
+        "at 0s n0: has Table {stable.step: 30, …}",
+    ];
     assert_eq!(explained(&outcome, &trace).leads, expected);
 }
 

@@ -42,12 +42,12 @@ impl Inspection<'_> {
             let help = help.map_or(String::new(), |help| format!("; {help}"));
             return Err(format!("no step has a field `{}`{help}", path.escape_debug()));
         }
-        let heading = format!("The steps that set `{path}`");
-        Ok(self.list_steps(heading, &changing, narrator, &|index| match all[index].after {
+        let heading = format!("The first value of `{path}` in each process, and its changes");
+        Ok(self.list_steps(heading, &changing, narrator, &|index, words| match all[index].after {
             Some(end) if all[index].before.is_none() => {
-                format!(" [{}]", narrator.readable(&outline(&end.state), all[index].first()))
+                format!("has {}", narrator.nodes.in_value(&outline(&end.state), end.clock))
             }
-            _ => String::new(),
+            _ => words,
         }))
     }
 
@@ -56,10 +56,12 @@ impl Inspection<'_> {
         &self,
         event: u64,
         narrator: &Narrator<'_, '_>,
+        trace: &FailureTrace,
     ) -> Result<Answer, String> {
         let all = &narrator.steps.all;
-        let last = all.iter().rposition(|step| step.lines.iter().any(|line| line.event == event));
-        let Some(last) = last else {
+        // An answer belongs to the step that has sent it.
+        let mut lines = trace.events.iter().filter(|line| line.event == event);
+        let Some(&last) = lines.find_map(|line| narrator.steps.step_of_line.get(&line.line)) else {
             let count = self.outcome.events;
             return Err(match event > count {
                 true => format!("there is no event {event}; the run has {count}"),
@@ -79,21 +81,22 @@ impl Inspection<'_> {
             repeats.push(run.len() as u64 - 1);
         }
         let heading = format!("The steps that led to event {event}, each the cause of the next");
-        Ok(self.list_steps(heading, &shown, narrator, &|index| match shown
+        Ok(self.list_steps(heading, &shown, narrator, &|index, words| match shown
             .binary_search(&index)
             .map(|place| repeats[place])
         {
-            Ok(count @ 1..) => format!(" (after {} like it)", format_count(count, "step")),
-            _ => String::new(),
+            Ok(count @ 1..) => format!("{words} (after {} like it)", format_count(count, "step")),
+            _ => words,
         }))
     }
 
+    /// `revise` may change the words for the step with an index.
     fn list_steps(
         &self,
         heading: String,
         indices: &[usize],
         narrator: &Narrator<'_, '_>,
-        remark: &dyn Fn(usize) -> String,
+        revise: &dyn Fn(usize, String) -> String,
     ) -> Answer {
         let mut answer = Answer::default();
         answer.add(0, heading);
@@ -106,7 +109,7 @@ impl Inspection<'_> {
             let (event, at) = (step.first().event, format_instant(step.first().at_ns));
             let name = narrator.nodes.of_actor(step.actor());
             let what = narrator.describe_with_change(*index, MAX_STEP_CHARS);
-            answer.add(1, format!("event {event}, {at}: {name} {what}{}", remark(*index)));
+            answer.add(1, format!("event {event}, {at}: {name} {}", revise(*index, what)));
         }
         answer
     }

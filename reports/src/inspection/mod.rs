@@ -97,10 +97,10 @@ impl Inspection<'_> {
         let mut answer = match &self.question {
             Question::At(at) => self.snapshot(self.within_run(*at), &narrator, trace),
             Question::Field(path) => self.history_of_field(path, &narrator, trace)?,
-            Question::Cause(event) => self.causes_of_event(*event, &narrator)?,
+            Question::Cause(event) => self.causes_of_event(*event, &narrator, trace)?,
         };
         let first = trace.events.iter().find(|line| line.line >= steps.complete_from);
-        if let Some(first) = first.filter(|first| first.line > 0 && self.period.0.is_none()) {
+        if let Some(first) = first.filter(|_| trace.lacks_beginning) {
             let since = time(first.at_ns);
             answer.add(1, format!("The run is long, so only the events since {since} were read."));
         }

@@ -60,7 +60,14 @@ impl Inspection<'_> {
         let mut messages = Vec::new();
         for line in open.iter().filter(|line| matches!(line.kind, Kind::Sent | Kind::Notified)) {
             let [Some(from), Some(to)] = line.ends() else { continue };
-            if self.is_selected(from) || self.is_selected(to) {
+            // The loss of a notice has no line.
+            let receiver = narrator.steps.processes.get(to);
+            let start = receiver.filter(|it| !it.is_down()).map(|it| it.started_in);
+            let has_receiver = start.is_some_and(|start| {
+                start.is_none_or(|start| narrator.steps.all[start].first().line < line.line)
+            });
+            let is_lost = line.kind == Kind::Notified && !has_receiver;
+            if !is_lost && (self.is_selected(from) || self.is_selected(to)) {
                 let [from, to] = [from, to].map(|process| narrator.nodes.of_actor(process));
                 let value = narrator.readable(&narrator.value(line.value()), line);
                 let age = format_length(at.0.saturating_sub(line.at_ns));

@@ -285,12 +285,28 @@ impl<'t> Steps<'t> {
                 steps.end_step(end);
             }
         }
+        if let [last] = &trace.snapshots[..] {
+            steps.end_with(last);
+        }
         steps.find_threads();
         steps.find_shapes();
         steps.find_odd_arrivals();
         steps.connections = Connections::follow(&mut steps.all, steps.complete_from);
         steps.visible_count = steps.all.iter().filter(|step| !step.is_silent()).count();
         steps
+    }
+
+    /// Takes the processes that are up at the end. The lines may not tell that, because they have gaps.
+    fn end_with(&mut self, snapshot: &'t [StepEnd]) {
+        for (name, process) in &mut self.processes {
+            let end = snapshot.iter().find(|end| end.process == *name);
+            process.end = end.or(process.end);
+            process.condition = Some(match end {
+                Some(end) if end.is_paused => Kind::Paused,
+                Some(_) => Kind::Booted,
+                None => Kind::Crashed,
+            });
+        }
     }
 
     fn find_threads(&mut self) {
@@ -478,17 +494,18 @@ impl<'t> Steps<'t> {
 
     /// Returns the processes that were up at the end of this instant, as far as the trace has their states.
     pub(crate) fn processes_at(&self, at_ns: u64) -> Vec<&'t StepEnd> {
+        let whole_part = self.all.partition_point(|step| step.first().line < self.complete_from);
+        let (earlier, later) = self.all.split_at(whole_part);
+        let is_late = later.first().is_some_and(|step| step.first().at_ns <= at_ns);
+        let part = if is_late { later } else { earlier };
+        if !is_late && !part.iter().any(|it| it.after.is_some_and(|end| end.at_ns >= at_ns)) {
+            return Vec::new();
+        }
         let mut ends = BTreeMap::new();
-        let mut previous_line = None;
-        for step in self.all.iter().take_while(|step| step.first().at_ns <= at_ns) {
-            let line = step.first().line;
-            if previous_line.replace(line) < Some(self.complete_from) && line >= self.complete_from
-            {
-                ends.clear();
-            }
+        for step in part.iter().take_while(|step| step.first().at_ns <= at_ns) {
             if step.has(Kind::Crashed) || step.has(Kind::Halted) {
                 ends.remove(step.actor());
-            } else if let Some(end) = step.after {
+            } else if let Some(end) = step.after.filter(|end| end.at_ns <= at_ns) {
                 ends.insert(step.actor(), end);
             }
         }

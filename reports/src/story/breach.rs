@@ -1,7 +1,7 @@
 //! Finds the wait that has broken a limit, as its measure counts it.
 
 use super::whole_run::MIN_OUTAGE_NS;
-use interregnum_sim::measure::table::Topic;
+use interregnum_sim::measure::table::{Definition, Topic};
 use interregnum_sim::outcome::Outcome;
 use interregnum_sim::record::chronicle::Chronicle;
 use schemars::JsonSchema;
@@ -20,8 +20,14 @@ pub(crate) struct Breach {
 }
 
 impl Breach {
-    pub(super) fn of(topic: Topic, outcome: &Outcome, chronicle: &Chronicle) -> Option<Self> {
-        let measures = outcome.measures.as_ref()?;
+    /// Returns `None` for a measure such as latency, which no single wait explains.
+    pub(super) fn of(
+        measure: &Definition,
+        outcome: &Outcome,
+        chronicle: &Chronicle,
+    ) -> Option<Self> {
+        let measures = outcome.measures.as_ref().filter(|_| measure.is_of_standstills())?;
+        let topic = measure.topic;
         let mut waits = Vec::new();
         if topic == Topic::Clients {
             let outages = outcome.latency.outages.iter();
@@ -30,7 +36,7 @@ impl Breach {
             for (role, vacancies) in &chronicle.vacancies {
                 waits.extend(vacancies.iter().map(|it| (it.start.0, it.end.0, Some(role))));
             }
-        } else if topic != Topic::Load {
+        } else {
             for lane in outcome.own_lanes().into_iter().chain(&chronicle.leaders) {
                 let gaps = lane.gaps(outcome.virtual_ns).into_iter();
                 waits.extend(gaps.map(|(from_ns, to_ns, _)| (from_ns, to_ns, Some(&lane.name))));

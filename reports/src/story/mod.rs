@@ -29,7 +29,7 @@ pub(crate) use breach::Breach;
 use crate::formatting::format_time;
 use interregnum_core::{NodeId, NodeSet};
 use interregnum_sim::check::RoleLane;
-use interregnum_sim::measure::table::Topic;
+use interregnum_sim::measure::table::Definition;
 use interregnum_sim::outcome::{Outcome, as_hex};
 use interregnum_sim::record::chronicle::Chronicle;
 use node_names::{Names, NodeNames};
@@ -178,14 +178,14 @@ pub(crate) enum MomentKind {
 }
 
 impl Story {
-    /// Returns the story of a run, with at most [`MAX_MOMENTS`]. `broken` is the topic of a limit that the run has broken.
+    /// Returns the story of a run, with at most [`MAX_MOMENTS`]. `broken` is a measure whose limit the run has broken.
     pub(crate) fn of(
         outcome: &Outcome,
         chronicle: &Chronicle,
         nodes: &NodeNames,
-        broken: Option<Topic>,
+        broken: Option<&Definition>,
     ) -> Self {
-        let breach = broken.and_then(|topic| Breach::of(topic, outcome, chronicle));
+        let breach = broken.and_then(|measure| Breach::of(measure, outcome, chronicle));
         let (story, offers) = Self::with_offers(outcome, chronicle, nodes, breach);
         story.with_whole_run(offers, outcome)
     }

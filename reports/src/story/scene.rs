@@ -5,7 +5,7 @@ use super::debug_tree::with_all_fields;
 use super::fault_kinds::is_instant;
 use super::node_names::{Names, node_in};
 use super::values::readable;
-use super::words::calm_began_ns;
+use super::words::{calm_began_ns, time};
 use crate::formatting::format_length;
 use interregnum_core::{NodeId, NodeSet};
 use interregnum_sim::check::{HolderTerm, RoleLane};
@@ -123,7 +123,10 @@ pub(crate) fn describe_timers(process: &StepEnd, now_ns: u64) -> String {
     let mut timers = Vec::new();
     for (name, due_ns) in &process.timers {
         let name = if name == "()" { "its timer".to_owned() } else { readable(name) };
-        timers.push(format!("{name} is due in {}", format_length(due_ns.saturating_sub(now_ns))));
+        timers.push(match due_ns.saturating_sub(now_ns) {
+            0 => format!("{name} is due"),
+            left_ns => format!("{name} is due in {}", format_length(left_ns)),
+        });
     }
     if timers.is_empty() { "no timer is armed".to_owned() } else { timers.join(", ") }
 }
@@ -232,7 +235,10 @@ impl Story {
                         with_all_fields(&end.state, share.min(MAX_STATE_CHARS), &BTreeSet::new());
                     let (name, state) =
                         (names.of_actor(&end.process), names.in_value(&state, end.clock));
-                    format!("{name}: {state}; {}", describe_timers(end, at_ns))
+                    // The distances in a state count from the time at which it was read.
+                    let read_at = format!(", after its step at {}", time(end.at_ns));
+                    let read_at = if end.at_ns < at_ns { &read_at } else { "" };
+                    format!("{name}{read_at}: {state}; {}", describe_timers(end, end.at_ns))
                 };
                 let lines = Vec::from_iter(own.map(line)).join("\n");
                 if history.state_at(at_ns) != lines {

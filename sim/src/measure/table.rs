@@ -48,6 +48,15 @@ impl Definition {
         }
     }
 
+    /// Returns true if the measure is made of the times in which the whole service, a role or the job stands still.
+    #[must_use]
+    pub fn is_of_standstills(&self) -> bool {
+        let of_clients = [&LONGEST_OUTAGE, &OUTAGES, &TIME_WITH_SERVICE];
+        let of_roles = [&TIME_WITHOUT_LEADER, &TOTAL_TIME_WITHOUT_LEADER];
+        let of_job = [&RECOVERY_TIME, &STANDSTILLS, &TOTAL_STANDSTILL];
+        of_clients.contains(&self) || of_roles.contains(&self) || of_job.contains(&self)
+    }
+
     const fn new(
         name: &'static str,
         title: &'static str,

@@ -131,6 +131,8 @@ pub trait Recorder: Send {
 pub struct StepEnd {
     /// The number of lines up to the end of the step.
     pub line_count: u64,
+    /// The virtual time.
+    pub at_ns: u64,
     /// The process, as `n1` or `n1/p2`.
     pub process: String,
     /// Its state, as the system describes it.
@@ -395,7 +397,9 @@ impl<'r, M: Machine> Tracer<'r, M> {
     ) -> TrueTime {
         while self.recorder.next_snapshot_at() < now {
             let view = View::new(cluster, self.recorder.next_snapshot_at());
-            let describe = |process| self.describe_process(view, cluster, process, due_at);
+            // The timer of a paused process has no alarm any more once it is due.
+            let due_at = |process, timer| due_at(process, timer).or(Some(view.now()));
+            let describe = |process| self.describe_process(view, cluster, process, &due_at);
             let processes = view.processes().filter_map(describe).collect();
             self.recorder.take_snapshot(processes);
         }
@@ -416,6 +420,7 @@ impl<'r, M: Machine> Tracer<'r, M> {
             |(index, timer)| Some((format!("{timer:?}"), due_at(process_index, index)?.0));
         Some(StepEnd {
             line_count: self.line_count,
+            at_ns: view.now().0,
             process: process.to_string(),
             state: (self.describe_state)(machine),
             whole_state: self.recorder.wants_whole_states().then(|| format!("{machine:?}")),

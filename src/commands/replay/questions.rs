@@ -54,6 +54,14 @@ impl AskedRun<'_> {
         investigation.effort = self.args.reduction.effort;
         investigation.reduces =
             self.args.steps && loaded.scenario.chaos.is_some() && verdict == Verdict::Failed;
+        if self.args.question.branch.is_some()
+            && verdict == Verdict::Failed
+            && outcome.violation.is_none()
+        {
+            return Err(
+                "--branch counts failed properties, but this run has only broken a limit".into()
+            );
+        }
         let run = KeptRun::new(outcome.clone(), judgement, String::new());
         if let Some(Ok(reduced)) = investigation.reduce(&run.to_investigate(self.system))
             && let Ok(prepared) = self.system.prepare(&reduced.scenario)

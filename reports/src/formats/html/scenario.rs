@@ -39,7 +39,7 @@ pub(super) fn section(
     };
     // The first story takes the invariants, if the page opens with a story.
     let mut after_story = Some(invariants(summary));
-    let is_broken = first.is_some_and(|run| summary.topic_broken_by(run).is_some());
+    let is_broken = first.is_some_and(|run| summary.measure_broken_by(run).is_some());
     let opens_with_story = has_violation || is_broken || summary.runs == 1;
     let before_runs = if opens_with_story { None } else { after_story.take() };
     let articles = runs_section(index, summary, &runs, budget, &mut after_story);

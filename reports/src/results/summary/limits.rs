@@ -3,7 +3,7 @@
 use super::ScenarioSummary;
 use crate::KeptRun;
 use crate::results::distribution::Distribution;
-use interregnum_sim::measure::table::{MEASURES, Topic};
+use interregnum_sim::measure::table::{Definition, MEASURES};
 use interregnum_sim::outcome::verdict::Verdict;
 use interregnum_sim::scenario::Scenario;
 use interregnum_sim::scenario::{Amount, Bound};
@@ -95,8 +95,8 @@ impl ScenarioSummary {
         sentences
     }
 
-    /// Returns the topic of the first limit that this run has broken.
-    pub(crate) fn topic_broken_by(&self, run: &KeptRun) -> Option<Topic> {
+    /// Returns the measure of the first limit that this run has broken.
+    pub(crate) fn measure_broken_by(&self, run: &KeptRun) -> Option<&'static Definition> {
         if run.judgement.verdict != Verdict::Failed || run.outcome.violation.is_some() {
             return None;
         }
@@ -105,7 +105,7 @@ impl ScenarioSummary {
             measures.get(&limit.name).is_some_and(|reading| limit.is_broken_by(reading.value))
         };
         let limit = self.limits.iter().find(is_broken)?;
-        MEASURES.iter().find(|measure| measure.name == limit.name).map(|measure| measure.topic)
+        Definition::named(&limit.name)
     }
 
     /// Returns the worst run if it has broken a limit, and no run has done something worse.

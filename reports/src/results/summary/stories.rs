@@ -77,7 +77,7 @@ impl ScenarioSummary {
     /// Keeps the run of [`Self::worst_seed`], and tells its story.
     #[doc(hidden)]
     pub fn add_worst_run(&mut self, mut run: KeptRun, chronicle: &Chronicle) {
-        let broken = self.topic_broken_by(&run);
+        let broken = self.measure_broken_by(&run);
         self.story = Some(Story::of(&run.outcome, chronicle, &self.node_names, broken));
         run.outcome.latency.outages.truncate(super::MAX_OUTAGES);
         self.worst = Some(Box::new(run));
@@ -90,7 +90,7 @@ impl ScenarioSummary {
             && run.outcome.violation.is_none()
             && run.outcome.seed == chronicle.seed
         {
-            let broken = self.topic_broken_by(run);
+            let broken = self.measure_broken_by(run);
             self.story = Some(Story::of(&run.outcome, chronicle, &self.node_names, broken));
         }
     }

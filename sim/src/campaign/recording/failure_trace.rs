@@ -56,6 +56,8 @@ pub struct FailureTrace {
     pub lines: Vec<TraceLine>,
     /// The same lines with their facts.
     pub events: Vec<TracedEvent>,
+    /// True if wanted lines were dropped, because there were too many.
+    pub lacks_beginning: bool,
     /// The faults that began in the run.
     pub faults: Vec<TracedFault>,
     /// The power failures of real programs up to the failure.
@@ -168,8 +170,10 @@ pub fn trace_window(
     window: Window,
     monitor: &dyn Monitor,
 ) -> Option<FailureTrace> {
+    let reaches_end = window.until.is_none() && window.last_event.is_none();
     let selector = LineSelector {
         searches_causes: true,
+        expected_line_count: if reaches_end { line_count_of(outcome) } else { 0 },
         until: window.until,
         onset: window.stall_since.map(|since| (since, 0)),
         window,
@@ -198,6 +202,7 @@ pub(super) struct LineSelector {
     window: Window,
     snapshots: Vec<Vec<StepEnd>>,
     whole_state_bytes: usize,
+    lacks_beginning: bool,
     /// The times of the evidence, in nanoseconds.
     evidence_times: BTreeSet<TrueTime>,
     /// The names and numbers of the lines from these times.
@@ -229,6 +234,11 @@ pub(super) struct LineSelector {
     wanted_cores: Option<(NodeId, Span)>,
 }
 
+/// Each event of a run is a line of its trace.
+fn line_count_of(outcome: &Outcome) -> u64 {
+    EventKind::ALL.iter().filter_map(|kind| outcome.counts.get(kind.name())).sum()
+}
+
 const fn data_bytes(activity: &Activity) -> usize {
     match activity {
         Activity::Reads { bytes, .. }
@@ -251,18 +261,22 @@ impl LineSelector {
         let violation = failed.violation.as_ref();
         let evidence = violation.into_iter().flat_map(|violation| &violation.evidence);
         let held_back = violation.filter(|violation| violation.event < failed.events);
-        // Each event of the run is a line of its trace.
-        let event_counts = EventKind::ALL.iter().filter_map(|kind| failed.counts.get(kind.name()));
+        let is_stall = failed.observed == Observed::Stalled;
+        // The last step of a process may lie in a gap of the trace.
+        let stalled = violation.filter(|_| is_stall && searches_causes);
+        let snapshot_times = Vec::from_iter(stalled.map(|violation| TrueTime(violation.at_ns)));
         Self {
             searches_causes,
             onset: failed
                 .last_outage()
                 .filter(|_| searches_causes)
                 .map(|it| (TrueTime(it.at_ns), 0)),
-            is_stall: failed.observed == Observed::Stalled,
+            is_stall,
+            window: Window { snapshot_times, ..Window::default() },
             evidence_times: evidence.map(|event| TrueTime(event.at_ns)).collect(),
             until: held_back.map(|violation| TrueTime(violation.at_ns)),
-            expected_line_count: held_back.map_or(event_counts.sum(), |violation| violation.event),
+            expected_line_count: held_back
+                .map_or(line_count_of(failed), |violation| violation.event),
             ..Self::default()
         }
     }
@@ -302,6 +316,7 @@ impl LineSelector {
             power_failures: self.power_failures,
             step_ends: self.onset_step_ends.into_iter().chain(self.step_ends).collect(),
             snapshots: self.snapshots,
+            lacks_beginning: self.lacks_beginning,
             evidence_lines: self.evidence_lines,
         }
     }
@@ -371,8 +386,9 @@ impl Recorder for LineSelector {
             self.fingerprints.push(upper_half(fingerprint));
         }
         let is_near_onset = self.is_near_onset(at);
-        let is_early = line + (self.max_last_lines() as u64) < self.expected_line_count
-            || at < self.window.from;
+        let is_beyond_reach = line + (self.max_last_lines() as u64) < self.expected_line_count;
+        self.lacks_beginning |= is_beyond_reach && at >= self.window.from;
+        let is_early = is_beyond_reach || at < self.window.from;
         self.wants_latest = !is_early || is_near_onset || self.evidence_times.contains(&at);
         self.wants_latest || limits_for(self.programs.len()).keeps_log
     }
@@ -513,6 +529,7 @@ impl Recorder for LineSelector {
             || self.data_bytes > MAX_DATA_BYTES && self.last.len() > 1)
             && let Some(old) = self.last.pop_front()
         {
+            self.lacks_beginning = true;
             self.data_bytes -=
                 old.activities.iter().map(|it| data_bytes(&it.activity)).sum::<usize>();
             if self.evidence_times.contains(&old.at()) && self.early.len() < MAX_EVIDENCE_LINES {

@@ -156,7 +156,11 @@ pub(crate) fn find_shortage(
     let needed = keepers.len() / 2 + 1;
     // The log needs only the main process of a node.
     let keeps_log = |node: &NodeId| {
-        view.is_up(ProcessId::main(*node)) && !view.is_stopped(ProcessId::main(*node))
+        let reaches = |other| {
+            other == *node || view.is_connected(*node, other) && view.is_connected(other, *node)
+        };
+        let main = ProcessId::main(*node);
+        view.is_up(main) && !view.is_stopped(main) && members.iter().all(reaches)
     };
     let keeping_sets = cliques(keepers.iter().filter(keeps_log).collect(), view);
     let keeping = keeping_sets.into_iter().max_by_key(|set| set.len()).unwrap_or_default();
