@@ -314,7 +314,9 @@ impl Explanation {
             let call = steps.all[*index].first().call();
             is_stall && call.is_some_and(|id| !steps.replies.contains_key(&id))
         });
-        let open_call = failed_call.or_else(|| narrator.oldest_open_call()).filter(|_| is_stall);
+        let are_clients_waiting = outcome.last_outage().is_some() || steps.served_at_ns.is_none();
+        let open_call = failed_call
+            .or_else(|| narrator.oldest_open_call().filter(|_| is_stall && are_clients_waiting));
         let unhealed = if is_stall { unhealed_nodes(outcome) } else { NodeSet::EMPTY };
         let circumstances = Circumstances {
             steps: &steps,

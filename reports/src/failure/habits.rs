@@ -10,7 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The fewest times that make an action a habit.
 const MIN_HABIT: usize = 3;
-/// The same for an action that has ended long before the stall. An election or a start has fewer.
+/// What lasts for less than this part of the run is no habit either, such as the writes of a start.
+const PARTS_OF_RUN: u64 = 100;
+/// The fewest times for an action that has ended long before the stall. An election or a start has fewer.
 const MIN_OLD_HABIT: usize = 12;
 /// The fields in which a struct usually wraps the value that matters.
 const ENVELOPE_FIELDS: [&str; 4] = [" message: ", " body: ", " payload: ", " ticket: "];
@@ -230,7 +232,12 @@ impl<'t> Habits<'t> {
                 Kind::Delivered | Kind::Noticed | Kind::Called | Kind::DiskDone | Kind::Booted
             );
             let [first, .., last] = indices[..] else { continue };
-            if is_input || goes_on(action) || indices.len() < MIN_HABIT {
+            // The failure itself says whether clients get their replies.
+            if is_input || action.kind == Kind::Replied || goes_on(action) {
+                continue;
+            }
+            let is_burst = at(last).saturating_sub(at(first)) < steps.failed_at_ns / PARTS_OF_RUN;
+            if indices.len() < MIN_HABIT || is_burst {
                 continue;
             }
             let cause = Action::of(steps.all[last].first());

@@ -22,9 +22,9 @@ const MAX_REPEATED: usize = 3;
 /// The most actions in one sentence.
 const MAX_ACTIONS: usize = 4;
 /// The most characters of the state of a suspect, of that of another process, and of each other part of a sentence.
-const MAX_STATE_CHARS: usize = 260;
-const MAX_OTHER_STATE_CHARS: usize = 120;
-const MAX_PART_CHARS: usize = 130;
+const MAX_STATE_CHARS: usize = 240;
+const MAX_OTHER_STATE_CHARS: usize = 110;
+const MAX_PART_CHARS: usize = 110;
 
 impl Narrator<'_, '_> {
     /// Returns the step of the oldest call that a running process has not answered, if no client was served since. The
@@ -211,7 +211,8 @@ impl Narrator<'_, '_> {
             return String::new();
         };
         let state = with_all_fields(&end.state, max_chars, &self.names);
-        format!(": {}", self.nodes.in_value(&state, end.clock))
+        let state = self.nodes.in_value(&state, end.clock);
+        format!(": {}", with_closed_brackets(cut(&state, 5 * max_chars / 4, &self.names)))
     }
 
     /// Gives the conditions of the processes of a stall with programs, and what those repeat.

@@ -18,16 +18,23 @@ const MAX_COMPARED: usize = 12;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Sign {
     HoldsFailedCall,
-    /// It still gets an input, and has stopped what it used to do then.
-    NoLongerReacts,
     /// Its timers used to wake it, and now it has none.
     HasFallenAsleep,
+    /// It still gets an input, and has stopped what it used to do then.
+    NoLongerReacts,
     IgnoresMessages,
     IsNamedByFailure,
     /// Its peers agree on a field in which it differs.
     IsOdd,
     Leads,
     WasHitByFault,
+}
+
+impl Sign {
+    /// Returns false for a sign that healthy processes have as well.
+    fn is_strong(self) -> bool {
+        self <= Self::IsOdd
+    }
 }
 
 /// A process that may be at fault.
@@ -67,7 +74,10 @@ impl<'t> Circumstances<'_, 't> {
             let signs = self.signs_of(process, all_nodes);
             suspects.push(Suspect { process, differences: Differences::default(), signs });
         }
-        let order = |suspect: &Suspect<'_>| (Reverse(suspect.signs.len()), suspect.signs.clone());
+        let order = |suspect: &Suspect<'_>| {
+            let strong = Vec::from_iter(suspect.signs.iter().copied().filter(|it| it.is_strong()));
+            (Reverse(strong.len()), Reverse(suspect.signs.len()), strong, suspect.signs.clone())
+        };
         suspects.sort_by_key(order);
         suspects.truncate(MAX_COMPARED);
         for suspect in &mut suspects {
@@ -99,8 +109,8 @@ impl<'t> Circumstances<'_, 't> {
         let holder = self.failed_call.map(|call| steps.all[call].actor());
         let signs = [
             (Sign::HoldsFailedCall, holder == Some(process)),
-            (Sign::NoLongerReacts, lost.iter().any(|habit| habit.remaining_cause.is_some())),
             (Sign::HasFallenAsleep, own.is_some() && has_woken && !has_timer),
+            (Sign::NoLongerReacts, lost.iter().any(|habit| habit.remaining_cause.is_some())),
             (Sign::IgnoresMessages, repetitions.iter().any(|it| it.is_ignored_message(steps))),
             (Sign::IsNamedByFailure, is_among(&self.named)),
             (Sign::Leads, is_among(&self.leaders)),

@@ -431,7 +431,7 @@ impl Narrator<'_, '_> {
         round_times(&debug_tree::describe(&step.shown_changes(), &self.names))
     }
 
-    /// Returns the words for a step, and then its change of state in brackets, in about `max_chars` for each.
+    /// Returns the words for a step, and then its change of state in brackets, in about one and a half times `max_chars`.
     pub(crate) fn describe_with_change(&self, index: usize, max_chars: usize) -> String {
         let step = &self.steps.all[index];
         let brief = StepStyle { max_chars, ..StepStyle::BRIEF };
@@ -440,7 +440,8 @@ impl Narrator<'_, '_> {
         if change.is_empty() {
             return what;
         }
-        format!("{what} [{}]", with_closed_brackets(cut(&change, max_chars, &self.names)))
+        let room = (3 * max_chars / 2).saturating_sub(what.chars().count()).max(max_chars / 2);
+        format!("{what} [{}]", with_closed_brackets(cut(&change, room, &self.names)))
     }
 }
 

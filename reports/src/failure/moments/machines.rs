@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The rows that a story should have at most. A stall needs further ones for its notes.
 const MAX_ROWS: usize = 19;
-const MAX_ROWS_OF_STALL: usize = 26;
+const MAX_ROWS_OF_STALL: usize = 22;
 const MAX_LOOSE_EVIDENCE: usize = 2;
 /// The most pieces of evidence that are always told, and the most further steps that compete for the room.
 const MAX_EVIDENCE: usize = 4;
@@ -211,7 +211,7 @@ impl FailureStory<'_, '_> {
         let is_folded = folds && step.first().wording == Wording::LowerLayer;
         let mut change = String::new();
         if is_telling && !is_folded && step.retold().is_none() {
-            change = debug_tree::describe(&step.shown_changes(), &narrator.names);
+            change = debug_tree::describe(&step.changes(), &narrator.names);
             change = narrator.readable(&change, step.lines[step.lines.len() - 1]);
         }
         let subject = narrator.nodes.of_actor(step.actor());
