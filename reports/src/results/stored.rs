@@ -94,11 +94,11 @@ mod tests {
         let again = documents::of_run(&results.command_results(), None, &results.of).unwrap();
         assert_eq!(first, again);
         // Of twelve recorded runs, three are shown on the first page, and the others on pages of their own.
-        let pages = first.iter().filter(|file| file.path.starts_with("runs/")).count();
+        let pages = first.iter().filter(|file| file.path.starts_with("runs/1-")).count();
         assert_eq!(pages, 9);
         let index = first.last().unwrap();
         assert_eq!(
-            (index.path.as_str(), index.text.matches("href=\"runs/").count()),
+            (index.path.as_str(), index.text.matches("href=\"runs/1-").count()),
             ("index.html", 9)
         );
 

@@ -22,7 +22,7 @@ fn recording(lines: Vec<TraceLine>) -> FailureRecording {
 }
 
 fn page(recording: &FailureRecording) -> String {
-    recorded(recording, "r2-", &[]).into_string()
+    recorded(recording, "r2-", &[], &str::to_owned).into_string()
 }
 
 #[test]
