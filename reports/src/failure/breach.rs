@@ -50,7 +50,7 @@ impl Breach {
         let circumstances = Circumstances {
             steps: &steps,
             habits: Some(&habits),
-            failed_call: None,
+            unanswered: None,
             named: NodeSet::EMPTY,
             leaders: story.leaders_at(outcome, at_ns),
             hit: lasting.map(|fault| fault.nodes).collect(),

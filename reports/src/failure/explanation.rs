@@ -27,6 +27,7 @@ use interregnum_sim::campaign::reduction::{
     FailingSeeds, ReducedRun, ReductionError, faults_and_events,
 };
 use interregnum_sim::check::PlantedBug;
+use interregnum_sim::cluster::event::EventKind;
 use interregnum_sim::cluster::rare_paths::rare_paths_in;
 use interregnum_sim::outcome::{Observed, Outcome, TraceLine, Violation, as_hex};
 use interregnum_sim::record::chronicle::Chronicle;
@@ -314,6 +315,10 @@ impl Explanation {
             let call = steps.all[*index].first().call();
             is_stall && call.is_some_and(|id| !steps.replies.contains_key(&id))
         });
+        let ignored_message = evidence.steps().into_iter().rfind(|index| {
+            let step = &steps.all[*index];
+            is_stall && step.kind == EventKind::Delivered && step.lines.len() == 1
+        });
         let are_clients_waiting = outcome.last_outage().is_some() || steps.served_at_ns.is_none();
         let open_call = failed_call
             .or_else(|| narrator.oldest_open_call().filter(|_| is_stall && are_clients_waiting));
@@ -321,7 +326,7 @@ impl Explanation {
         let circumstances = Circumstances {
             steps: &steps,
             habits,
-            failed_call,
+            unanswered: failed_call.or(ignored_message),
             named: nodes_of(violation),
             leaders: story.leaders_at(outcome, violation.at_ns),
             hit: trace.faults.iter().filter(|it| it.has_effect).map(|it| it.nodes).collect(),

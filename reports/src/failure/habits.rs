@@ -12,6 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 const MIN_HABIT: usize = 3;
 /// What lasts for less than this part of the run is no habit either, such as the writes of a start.
 const PARTS_OF_RUN: u64 = 100;
+/// At least this part of a trace shows what is usual, if clients are served after it.
+const PARTS_OF_TRACE: u64 = 20;
 /// The fewest times for an action that has ended long before the stall. An election or a start has fewer.
 const MIN_OLD_HABIT: usize = 12;
 /// The fields in which a struct usually wraps the value that matters.
@@ -155,6 +157,12 @@ struct Occurrences<'t> {
 impl<'t> Habits<'t> {
     /// `calm_ns` is the time from which on no fault has changed.
     pub(super) fn of(steps: &Steps<'t>, onset_ns: u64, calm_ns: u64) -> Self {
+        // If the trace has too little from before the stall, its beginning shows what is usual. But a service that has never
+        // worked has nothing usual.
+        let traced_ns = steps.all.first().map_or(0, |step| step.first().at_ns);
+        let usual_ns = traced_ns + steps.failed_at_ns.saturating_sub(traced_ns) / PARTS_OF_TRACE;
+        let is_served_late = steps.served_at_ns > Some(usual_ns);
+        let onset_ns = if is_served_late { onset_ns.max(usual_ns) } else { onset_ns };
         let late_ns = calm_ns.max(onset_ns).midpoint(steps.failed_at_ns);
         let mut all = Occurrences::default();
         for (index, step) in steps.all.iter().enumerate() {

@@ -17,14 +17,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The most lines for the processes besides the suspects. If there are more, similar ones share a line.
 const MAX_OTHERS: usize = 6;
-/// The most repeated steps of the first suspect, or of all programs together. The second suspect gets one less.
-const MAX_REPEATED: usize = 3;
+/// The most repeated steps of a suspect. All programs together get twice as many.
+const MAX_REPEATED: usize = 2;
 /// The most actions in one sentence.
 const MAX_ACTIONS: usize = 4;
 /// The most characters of the state of a suspect, of that of another process, and of each other part of a sentence.
 const MAX_STATE_CHARS: usize = 240;
 const MAX_OTHER_STATE_CHARS: usize = 110;
 const MAX_PART_CHARS: usize = 110;
+/// A timer or a last message that is nearer to the failure than this needs no time.
+const NEAR_NS: u64 = 1_000_000_000;
 
 impl Narrator<'_, '_> {
     /// Returns the step of the oldest call that a running process has not answered, if no client was served since. The
@@ -85,7 +87,7 @@ impl Narrator<'_, '_> {
                 // All processes refuse clients in a stall, so one example is enough.
                 it.is_new && !is_idle && (place == 0 || step.kind != Kind::Called)
             };
-            let telling = own.repetitions.iter().filter(is_telling).take(MAX_REPEATED - place);
+            let telling = own.repetitions.iter().filter(is_telling).take(MAX_REPEATED);
             lines.extend(telling.map(|repetition| self.describe_repetition(repetition)));
         }
         if habits.is_some() {
@@ -155,7 +157,9 @@ impl Narrator<'_, '_> {
         for group in groups.iter().take(MAX_OTHERS) {
             let names = Vec::from_iter(group.iter().map(|name| self.nodes.of_actor(name)));
             let mut line = format!("{} {}", names[0], self.activity(group[0]));
-            line += &self.state_of(group[0], MAX_OTHER_STATE_CHARS);
+            // In a crowd, each line should fit into two rows.
+            let share = if others.len() > MAX_OTHERS { 2 } else { 1 };
+            line += &self.state_of(group[0], MAX_OTHER_STATE_CHARS / share);
             if names.len() > 1 {
                 line += &format!(" (much like {})", fold_runs_of_nodes(&names[1..].join(", ")));
             }
@@ -179,9 +183,7 @@ impl Narrator<'_, '_> {
     /// Returns the names of the armed timers.
     fn timers_of(&self, process: &str) -> Vec<String> {
         let timers = self.steps.processes[process].end.into_iter().flat_map(|end| &end.timers);
-        let name =
-            |timer: &str| if timer == "()" { "its timer".to_owned() } else { self.value(timer) };
-        timers.take(MAX_TIMERS).map(|(timer, _)| name(timer)).collect()
+        timers.take(MAX_TIMERS).map(|(timer, _)| self.name_of_timer(timer)).collect()
     }
 
     /// Says whether a process will wake by itself, and what it has sent last.
@@ -190,7 +192,10 @@ impl Narrator<'_, '_> {
         let failed_at_ns = self.steps.failed_at_ns;
         let mut timers = Vec::new();
         for (timer, due_ns) in process.end.iter().flat_map(|end| &end.timers).take(MAX_TIMERS) {
-            timers.push(self.timer(timer, due_ns.saturating_sub(failed_at_ns)));
+            timers.push(match due_ns.saturating_sub(failed_at_ns) {
+                ..NEAR_NS => self.name_of_timer(timer),
+                left_ns => self.timer(timer, left_ns),
+            });
         }
         let mut words = match process.condition {
             Some(Kind::Paused) => "is paused".to_owned(),
@@ -199,8 +204,10 @@ impl Narrator<'_, '_> {
             _ => round_times(&format!("has armed {}", timers.join(", "))),
         };
         if let Some(message) = self.last_message(name) {
-            let (action, at) = (Action::of(message), time(message.at_ns));
-            words += &format!(", and last sent {} at {at}", noun(&action));
+            words += &format!(", and last sent {}", noun(&Action::of(message)));
+            if message.at_ns.saturating_add(NEAR_NS) < failed_at_ns {
+                words += &format!(" at {}", time(message.at_ns));
+            }
         }
         words
     }
@@ -235,7 +242,7 @@ impl Narrator<'_, '_> {
             for repetition in &repetitions {
                 let step = &self.steps.all[repetition.example];
                 let is_dull = step.is_formality() && repetitions.len() > 1;
-                if !is_dull && shapes.len() <= MAX_REPEATED && shapes.insert(step.shape) {
+                if !is_dull && shapes.len() < 2 * MAX_REPEATED && shapes.insert(step.shape) {
                     lines.push(self.describe_repetition(repetition));
                 }
             }

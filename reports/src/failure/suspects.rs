@@ -17,14 +17,15 @@ const MAX_COMPARED: usize = 12;
 /// A fact that points to a process, the strongest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Sign {
-    HoldsFailedCall,
+    /// The failure is about an input of this process, to which it has not reacted.
+    OwesAnswer,
     /// Its timers used to wake it, and now it has none.
     HasFallenAsleep,
     /// It still gets an input, and has stopped what it used to do then.
     NoLongerReacts,
     IgnoresMessages,
     IsNamedByFailure,
-    /// Its peers agree on a field in which it differs.
+    /// Its peers agree on a field in which it differs, and none of them is odd itself.
     IsOdd,
     Leads,
     WasHitByFault,
@@ -49,8 +50,8 @@ pub(super) struct Circumstances<'s, 't> {
     pub(super) steps: &'s Steps<'t>,
     /// `None` unless the run has stalled.
     pub(super) habits: Option<&'s Habits<'t>>,
-    /// The step that has received the call about which the failure is.
-    pub(super) failed_call: Option<usize>,
+    /// The step that has received the call or message about which the failure is.
+    pub(super) unanswered: Option<usize>,
     pub(super) named: NodeSet,
     pub(super) leaders: NodeSet,
     /// The nodes of each fault that had an effect.
@@ -82,15 +83,18 @@ impl<'t> Circumstances<'_, 't> {
         suspects.truncate(MAX_COMPARED);
         for suspect in &mut suspects {
             suspect.differences = Differences::of(self.steps, suspect.process);
-            suspect.signs.extend(suspect.differences.is_odd().then_some(Sign::IsOdd));
-            suspect.signs.sort_unstable();
         }
-        suspects.sort_by_key(order);
-        if std::env::var_os("SIGNS").is_some() {
-            for s in &suspects {
-                eprintln!("SIGNS {} {:?}", s.process, s.signs);
+        let odd = suspects.iter().filter(|suspect| suspect.differences.is_odd());
+        let odd = Vec::from_iter(odd.map(|suspect| suspect.process));
+        for Suspect { differences, signs, .. } in &mut suspects {
+            if differences.is_odd() && !differences.peers.iter().any(|peer| odd.contains(peer)) {
+                signs.push(Sign::IsOdd);
+                signs.sort_unstable();
+            } else if self.habits.is_some() {
+                *differences = Differences::default();
             }
         }
+        suspects.sort_by_key(order);
         suspects.truncate(MAX_SUSPECTS);
         suspects
     }
@@ -106,9 +110,9 @@ impl<'t> Circumstances<'_, 't> {
         let repetitions = own.map_or(&[][..], |own| &own.repetitions);
         let has_timer = steps.processes[process].end.is_none_or(|end| !end.timers.is_empty());
         let has_woken = steps.all.iter().any(|it| it.kind == Kind::Fired && it.actor() == process);
-        let holder = self.failed_call.map(|call| steps.all[call].actor());
+        let holder = self.unanswered.map(|step| steps.all[step].actor());
         let signs = [
-            (Sign::HoldsFailedCall, holder == Some(process)),
+            (Sign::OwesAnswer, holder == Some(process)),
             (Sign::HasFallenAsleep, own.is_some() && has_woken && !has_timer),
             (Sign::NoLongerReacts, lost.iter().any(|habit| habit.remaining_cause.is_some())),
             (Sign::IgnoresMessages, repetitions.iter().any(|it| it.is_ignored_message(steps))),

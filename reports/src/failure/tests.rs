@@ -216,12 +216,12 @@ fn a_stall_names_the_oldest_open_call_and_each_state() {
          n1 called call-2.1 Put(5) => waiting
          n1 called call-3.1 Put(6) => waiting",
     );
-    trace.step_ends[1].timers = vec![("Retry".to_owned(), 254_000_000)];
+    trace.step_ends[1].timers = vec![("Retry".to_owned(), 2_504_000_000)];
     let outcome =
         Outcome { observed: Observed::Stalled, ..failed(&trace, "no answer", Vec::new()) };
     let expected = [
         "n1 has not answered client 2's Put(5) since 3ms.",
-        "n1 has armed Retry for 250ms: waiting",
+        "n1 has armed Retry for 2.5s: waiting",
     ];
     assert_eq!(explained(&outcome, &trace).leads, expected);
 }
@@ -288,7 +288,7 @@ fn the_process_that_owes_an_answer_comes_first_with_the_field_that_it_changes_in
     let (outcome, trace) = stall_after("n1 fired Tick => serves");
     let notes = explained(&outcome, &trace).story.unwrap().notes;
     let expected = [
-        "n1 has no timer, and last sent Data at 60ms: serves",
+        "n1 has no timer, and last sent Data: serves",
         "n1 no longer sends Data since 60ms, although it still gets Fetch.",
         "n1, 40 times since 64ms: gets Fetch from n0 [pause: 177 → 180]",
     ];

@@ -289,9 +289,12 @@ impl Narrator<'_, '_> {
         }
     }
 
+    pub(crate) fn name_of_timer(&self, name: &str) -> String {
+        if name == "()" || name.is_empty() { "its timer".to_owned() } else { self.value(name) }
+    }
+
     pub(crate) fn timer(&self, name: &str, left_ns: u64) -> String {
-        let name =
-            if name == "()" || name.is_empty() { "its timer".to_owned() } else { self.value(name) };
+        let name = self.name_of_timer(name);
         if left_ns == 0 {
             format!("{name}, which is due now")
         } else {

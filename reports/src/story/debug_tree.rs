@@ -330,8 +330,8 @@ impl<'t> Change<'t> {
     }
 
     /// Returns false for a clause of a description.
-    pub(crate) const fn has_path(&self) -> bool {
-        !self.path.is_empty()
+    pub(crate) fn has_path(&self) -> bool {
+        !self.path.is_empty() && !self.field.contains(' ')
     }
 
     /// Returns true if this change has given the field of `difference` its new text.
