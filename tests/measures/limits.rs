@@ -44,7 +44,7 @@ fn a_gap_that_is_open_at_the_end_breaks_a_limit_but_cannot_keep_one() {
     assert_ends(
         &scenario(json!({ "max_ms_without_leader": 900 })),
         Exit::Failed,
-        ": 1000, expected at most 900",
+        "` is 1000, expected at most 900",
     );
     assert_ends(&scenario(json!({ "max_ms_without_leader": 1_200 })), Exit::Inconclusive, open);
     assert_ends(&scenario(json!({ "longest_outage": "2s" })), Exit::Inconclusive, open);

@@ -65,9 +65,11 @@ impl Breach {
             Some(role) => format!("time in which `{role}` is vacant"),
             None => "outage".to_owned(),
         };
-        let heading =
-            format!("The longest {wait} lasts from {from} to {until}. At {}:", time(at_ns));
         let lines = narrator.describe_machines(&suspects, Some(&habits), NodeSet::EMPTY);
+        let mut heading = format!("The longest {wait} lasts from {from} to {until}.");
+        if !lines.is_empty() {
+            heading += &format!(" At {}:", time(at_ns));
+        }
         [heading].into_iter().chain(lines).collect()
     }
 }

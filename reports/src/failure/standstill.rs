@@ -58,7 +58,7 @@ impl Narrator<'_, '_> {
         ))
     }
 
-    /// Describes the suspects, and in a stall all other processes too.
+    /// Describes the suspects, and then all other processes. `habits` is `None` unless the run has stalled.
     pub(super) fn describe_machines(
         &self,
         suspects: &[Suspect<'_>],
@@ -68,14 +68,8 @@ impl Narrator<'_, '_> {
         let mut lines = Vec::new();
         for (place, suspect) in suspects.iter().enumerate() {
             let name = self.nodes.of_actor(suspect.process);
-            let state = self.state_of(suspect.process, MAX_STATE_CHARS);
-            match habits {
-                Some(_) => lines.push(format!("{name} {}{state}", self.activity(suspect.process))),
-                None => lines.extend(state.strip_prefix(':').map(|it| format!("{name} has{it}"))),
-            }
-            if suspect.differences.is_odd() || place == 0 && habits.is_none() {
-                lines.extend(self.describe_differences(suspect));
-            }
+            lines.extend(self.line_of(suspect.process, habits.is_some(), MAX_STATE_CHARS));
+            lines.extend(self.describe_differences(suspect));
             let Some(own) = habits.map(|habits| habits.of_process(suspect.process)) else {
                 continue;
             };
@@ -90,8 +84,8 @@ impl Narrator<'_, '_> {
             let telling = own.repetitions.iter().filter(is_telling).take(MAX_REPEATED);
             lines.extend(telling.map(|repetition| self.describe_repetition(repetition)));
         }
-        if habits.is_some() {
-            lines.extend(self.describe_others(suspects, unhealed));
+        if habits.is_some() || !suspects.is_empty() {
+            lines.extend(self.describe_others(suspects, habits.is_some(), unhealed));
         }
         lines
     }
@@ -133,7 +127,12 @@ impl Narrator<'_, '_> {
     }
 
     /// Gives each process that is no suspect a line. The story already tells which ones are down.
-    fn describe_others(&self, suspects: &[Suspect<'_>], unhealed: NodeSet) -> Vec<String> {
+    fn describe_others(
+        &self,
+        suspects: &[Suspect<'_>],
+        is_stall: bool,
+        unhealed: NodeSet,
+    ) -> Vec<String> {
         let mut others = Vec::new();
         for (name, process) in &self.steps.processes {
             let is_healed = node_in(name).is_some_and(|node| !unhealed.contains(node));
@@ -156,10 +155,9 @@ impl Narrator<'_, '_> {
         let mut lines = Vec::new();
         for group in groups.iter().take(MAX_OTHERS) {
             let names = Vec::from_iter(group.iter().map(|name| self.nodes.of_actor(name)));
-            let mut line = format!("{} {}", names[0], self.activity(group[0]));
             // In a crowd, each line should fit into two rows.
-            let share = if others.len() > MAX_OTHERS { 2 } else { 1 };
-            line += &self.state_of(group[0], MAX_OTHER_STATE_CHARS / share);
+            let max_chars = MAX_OTHER_STATE_CHARS / if others.len() > MAX_OTHERS { 2 } else { 1 };
+            let Some(mut line) = self.line_of(group[0], is_stall, max_chars) else { continue };
             if names.len() > 1 {
                 line += &format!(" (much like {})", fold_runs_of_nodes(&names[1..].join(", ")));
             }
@@ -212,14 +210,20 @@ impl Narrator<'_, '_> {
         words
     }
 
-    /// Returns a colon and the state, unless the trace lacks it or it says nothing.
-    fn state_of(&self, name: &str, max_chars: usize) -> String {
-        let Some(end) = self.steps.processes[name].end.filter(|end| end.state != "()") else {
-            return String::new();
-        };
-        let state = with_all_fields(&end.state, max_chars, &self.names);
-        let state = self.nodes.in_value(&state, end.clock);
-        format!(": {}", with_closed_brackets(cut(&state, 5 * max_chars / 4, &self.names)))
+    /// Returns the line for a process. Timers and messages matter only in a stall.
+    fn line_of(&self, process: &str, is_stall: bool, max_chars: usize) -> Option<String> {
+        let name = self.nodes.of_actor(process);
+        let end = self.steps.processes[process].end.filter(|end| end.state != "()");
+        let state = end.map(|end| {
+            let state = with_all_fields(&end.state, max_chars, &self.names);
+            let state = self.nodes.in_value(&state, end.clock);
+            with_closed_brackets(cut(&state, 5 * max_chars / 4, &self.names))
+        });
+        match state {
+            Some(state) if is_stall => Some(format!("{name} {}: {state}", self.activity(process))),
+            Some(state) => Some(format!("{name} has the state {state}")),
+            None => is_stall.then(|| format!("{name} {}", self.activity(process))),
+        }
     }
 
     /// Gives the conditions of the processes of a stall with programs, and what those repeat.

@@ -90,7 +90,7 @@ impl<'t> Circumstances<'_, 't> {
             if differences.is_odd() && !differences.peers.iter().any(|peer| odd.contains(peer)) {
                 signs.push(Sign::IsOdd);
                 signs.sort_unstable();
-            } else if self.habits.is_some() {
+            } else if self.habits.is_some() || differences.peers.len() > 1 {
                 *differences = Differences::default();
             }
         }
@@ -133,6 +133,7 @@ impl<'t> Circumstances<'_, 't> {
             key_steps.extend(origins.into_iter().find(|index| !is_repeat(index)));
             let Some(habits) = self.habits else { continue };
             key_steps.extend(habits.of_process(process).lost.first().map(|habit| habit.last));
+            key_steps.extend(self.steps.loss_of_last_timer(process));
             let last_change = (0..self.steps.all.len()).rev().find(|index| {
                 let step = &self.steps.all[*index];
                 step.actor() == *process && !step.fields.is_empty() && !is_repeat(index)

@@ -297,6 +297,20 @@ fn the_process_that_owes_an_answer_comes_first_with_the_field_that_it_changes_in
 }
 
 #[test]
+fn the_step_that_cancels_the_last_timer_is_shown() {
+    let (outcome, mut trace) = stall_after("n1<n2 delivered Done => serves");
+    let ends = trace.step_ends.iter_mut().filter(|end| end.process == "n1");
+    for end in ends.take(20) {
+        end.timers = vec![("Again".to_owned(), u64::MAX)];
+    }
+    let moments = explained(&outcome, &trace).story.unwrap().moments;
+    assert!(
+        moments.iter().any(|it| it.what == "n1 gets Done from n2: cancels Again"),
+        "{moments:#?}"
+    );
+}
+
+#[test]
 fn the_step_of_another_process_that_has_set_a_value_is_shown() {
     let ticks = "n1 fired Beat\nn1<n2 sent Ping => head: n2, beats: NUMBER\n";
     let ticks = String::from_iter((1..50).map(|it| ticks.replace("NUMBER", &it.to_string())));

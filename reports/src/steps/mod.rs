@@ -177,6 +177,15 @@ impl<'t> TraceStep<'t> {
         is_restart(self.first()) || is_exit || kinds.into_iter().any(|kind| self.has(kind))
     }
 
+    /// Returns the timers that the step has cancelled, if it leaves its process without any.
+    pub(crate) fn last_cancelled_timers(&self) -> impl Iterator<Item = &'t str> {
+        let has_none =
+            self.after.is_some_and(|end| end.timers.is_empty()) && !self.is_disturbance();
+        let timers = self.before.filter(|_| has_none).into_iter().flat_map(|end| &end.timers);
+        let names = timers.map(|(name, _)| name.as_str());
+        names.filter(|name| self.kind != Kind::Fired || self.first().what != *name)
+    }
+
     /// Returns the timers that the step has armed, each with the time at which it is due.
     pub(crate) fn armed_timers(&self) -> impl Iterator<Item = &'t (String, u64)> {
         let timers = self.after.into_iter().flat_map(|after| &after.timers);
@@ -510,6 +519,13 @@ impl<'t> Steps<'t> {
             }
         }
         ends.into_values().collect()
+    }
+
+    /// Returns the step since which a process has had no timer, if it has none at the end.
+    pub(crate) fn loss_of_last_timer(&self, process: &str) -> Option<usize> {
+        let has_timer = |end: Option<&StepEnd>| end.is_some_and(|end| !end.timers.is_empty());
+        let last = self.all.iter().rposition(|it| it.actor() == process && has_timer(it.before))?;
+        (!has_timer(self.processes.get(process)?.end)).then_some(last)
     }
 
     /// Returns the step that has begun the exchange of messages to which this step belongs. That is the nearest one that has

@@ -172,6 +172,9 @@ impl Narrator<'_, '_> {
         for (name, due) in armed.take(MAX_TIMERS) {
             clauses.push(format!("arms {}", self.timer(name, due.saturating_sub(step.last_ns()))));
         }
+        for name in step.last_cancelled_timers().filter(|name| (style.tells_timer)(name)) {
+            clauses.push(format!("cancels {}", self.name_of_timer(name)));
+        }
         let is_same =
             step.before.zip(step.after).is_some_and(|(old, new)| old.timers == new.timers);
         let is_idle = step.lines.iter().skip(1).all(|line| line.is_silent());

@@ -125,9 +125,11 @@ pub fn outline(state: &str) -> String {
 }
 
 /// Returns the text of the outermost field with this path, such as `log.commit`. A path may skip fields.
+/// An index, as in `peers[2]`, selects nothing, and is ignored.
 pub(crate) fn field<'t>(state: &'t str, path: &str) -> Option<&'t str> {
     let mut value = state;
     for name in path.split('.') {
+        let name = name.split('[').next().unwrap_or(name);
         let label = format!("{name}: ");
         value = fields(value, &|text| text.contains(&label)).find(|(key, _)| *key == name)?.1;
     }

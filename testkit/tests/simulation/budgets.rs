@@ -61,7 +61,7 @@ fn a_failure_says_how_to_ask_and_answers() {
         ("INTERREGNUM_AT", "", "break at `window::before_event`"),
         ("INTERREGNUM_AT", "45ms", "n0 runs; its timer is due in 15ms"),
         ("INTERREGNUM_AT", "45ms", "number: 2"),
-        ("INTERREGNUM_FIELD", "number", "40ms: n0 wakes for its timer [number: 1 → 2]"),
+        ("INTERREGNUM_FIELD", "number", "0.0400s: n0 wakes for its timer [number: 1 → 2]"),
         ("INTERREGNUM_CAUSE", "2", "The steps that led to event 2"),
         ("INTERREGNUM_CAUSE", "soon", "INTERREGNUM_CAUSE=soon: expected the number of an event"),
     ] {

@@ -480,7 +480,7 @@ fn a_stall_names_whom_its_faults_hit_and_gives_no_row_to_routine_ticks() {
     let parts = [
         "loss on client 0",
         "nothing gets through between n0 and n1, n2",
-        "n2 gets the call () from client 0: no visible effect",
+        "n0 gets the call () from client 0: no visible effect",
         "has not answered client 0's",
         "`clients are served` was not met in time",
     ];

@@ -217,6 +217,9 @@ impl FailureStory<'_, '_> {
         let subject = narrator.nodes.of_actor(step.actor());
         let mut style = StepStyle::BRIEF;
         style.folds = folds;
+        if tells_change && step.last_cancelled_timers().next().is_some() {
+            style.tells_timer = &|_| true;
+        }
         style.max_chars =
             max_chars.saturating_sub(subject.len() + change.chars().count().min(CHANGE_CHARS));
         let words = format!("{subject} {}", narrator.describe(index, style));

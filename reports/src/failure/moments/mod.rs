@@ -186,6 +186,8 @@ impl<'s> FailureStory<'s, '_> {
         let steps = required.filter(|offer| offer.moment.kind != MomentKind::Fault);
         let step_times = BTreeSet::from_iter(steps.map(|offer| offer.moment.at_ns));
         let times = Vec::from_iter(self.times.iter().copied().chain([self.violation.at_ns]));
+        // Then the moments about other roles or keys do not help.
+        let is_about_one_key = self.offers.iter().any(|it| !it.names.is_disjoint(&failure_names));
         let mut rated = Vec::new();
         for (index, Offer { moment, names, nodes, .. }) in self.offers.iter().enumerate() {
             let is_beside_step = step_times.contains(&moment.at_ns);
@@ -196,9 +198,9 @@ impl<'s> FailureStory<'s, '_> {
                 _ => continue,
             };
             let shared_names = names.intersection(&failure_names).count();
-            let rating = (shared_names, is_near, !nodes.intersection(self.involved).is_empty());
-            // A term about another role or key does not help.
-            if shared_names > 0 || is_near {
+            let is_involved = !nodes.intersection(self.involved).is_empty();
+            let rating = (shared_names, is_near, is_involved);
+            if shared_names > 0 || is_near || is_involved && !is_about_one_key {
                 rated.push((rating, moment.at_ns, index));
             }
         }
