@@ -45,15 +45,14 @@ impl Breach {
         let at_ns = self.looked_at_ns();
         let steps = Steps::of(trace, at_ns);
         let habits = Habits::of(&steps, self.from_ns, 0);
-        let faults = trace.faults.iter().filter(|it| it.has_effect && it.at_ns <= at_ns);
-        let lasting = faults.filter(|it| it.ended_at_ns.is_none_or(|end| end > self.from_ns));
         let circumstances = Circumstances {
             steps: &steps,
             habits: Some(&habits),
             unanswered: None,
             named: NodeSet::EMPTY,
             leaders: story.leaders_at(outcome, at_ns),
-            hit: lasting.map(|fault| fault.nodes).collect(),
+            // The story tells the faults.
+            hit: Vec::new(),
             unhealed: NodeSet::EMPTY,
         };
         // The story is the main part here, so one suspect is enough.

@@ -159,7 +159,8 @@ impl Narrator<'_, '_> {
             let max_chars = MAX_OTHER_STATE_CHARS / if others.len() > MAX_OTHERS { 2 } else { 1 };
             let Some(mut line) = self.line_of(group[0], is_stall, max_chars) else { continue };
             if names.len() > 1 {
-                line += &format!(" (much like {})", fold_runs_of_nodes(&names[1..].join(", ")));
+                let others = fold_runs_of_nodes(&names[1..].join(", "));
+                line += &format!(" (same timers and last message: {others})");
             }
             lines.push(line);
         }

@@ -25,16 +25,16 @@ enum Sign {
     NoLongerReacts,
     IgnoresMessages,
     IsNamedByFailure,
+    Leads,
     /// Its peers agree on a field in which it differs, and none of them is odd itself.
     IsOdd,
-    Leads,
     WasHitByFault,
 }
 
 impl Sign {
     /// Returns false for a sign that healthy processes have as well.
     fn is_strong(self) -> bool {
-        self <= Self::IsOdd
+        self <= Self::IsNamedByFailure
     }
 }
 
