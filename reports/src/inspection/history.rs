@@ -70,6 +70,7 @@ impl Inspection<'_> {
         };
         let earlier = |index: &usize| all[*index].cause.filter(|cause| cause < index);
         let mut chain = Vec::from_iter(std::iter::successors(Some(last), earlier));
+        chain.retain(|index| *index == last || !all[*index].is_silent());
         chain.reverse();
         // A timer that arms itself again would fill the list.
         let is_tick = |index: usize| all[index].kind == EventKind::Fired;

@@ -122,7 +122,8 @@ fn latest<T>(changes: &[(u64, T)], at_ns: u64) -> Option<&T> {
 pub(crate) fn describe_timers(process: &StepEnd, now_ns: u64) -> String {
     let mut timers = Vec::new();
     for (name, due_ns) in &process.timers {
-        let name = if name == "()" { "its timer".to_owned() } else { readable(name) };
+        let name =
+            if name == "()" || name.is_empty() { "its timer".to_owned() } else { readable(name) };
         timers.push(match due_ns.saturating_sub(now_ns) {
             0 => format!("{name} is due"),
             left_ns => format!("{name} is due in {}", format_length(left_ns)),
