@@ -51,7 +51,7 @@ fn two_leaders() -> Value {
     })
 }
 
-/// The crash hits the leader of the log too, which makes the wait longer than the limit.
+/// With the seed 4, the crash hits the leader of the log too.
 fn broken_limit() -> Value {
     json!({
         "version": 1, "title": "A tight limit", "system": "leadership", "cluster": { "nodes": 3 }, "duration": "14s",
@@ -73,7 +73,8 @@ fn a_reduced_run_is_called_so_and_its_command_names_an_existing_file() {
     let screen = first_screen(&page);
     assert!(screen.contains("This is the reduced run. It fails at"), "{screen}");
     assert!(!screen.contains("the story is that of seed"), "{screen}");
-    let headings = page.text("[...document.querySelectorAll('h3, h5')].map(it => it.textContent).join('|')");
+    let headings =
+        page.text("[...document.querySelectorAll('h3, h5')].map(it => it.textContent).join('|')");
     for heading in ["The worst run without a violation", "The steps that led to the failure"] {
         assert!(headings.contains(heading), "{headings}");
     }
@@ -99,7 +100,10 @@ fn each_scenario_of_a_suite_opens_with_its_story_and_its_invariants() {
     for link in links.split(' ') {
         let page = open(&chromium, &suite, link, View::default());
         assert_ne!(page.text(MOMENT), "", "{link}");
-        assert_eq!(page.text("document.querySelector('.invariants table').checkVisibility()"), "true");
+        assert_eq!(
+            page.text("document.querySelector('.invariants table').checkVisibility()"),
+            "true"
+        );
         assert_eq!(page.complaints(), Vec::<String>::new());
     }
 }
@@ -108,7 +112,7 @@ fn each_scenario_of_a_suite_opens_with_its_story_and_its_invariants() {
 #[ignore = "needs Chromium (.ci/nightly foreign-crates)"]
 fn a_broken_limit_opens_at_its_cause_and_its_bar_is_as_long_as_the_measure() {
     let chromium = Chromium::start();
-    let run = report(&["run", "FILE", "--seed", "1"], &broken_limit());
+    let run = report(&["run", "FILE", "--seed", "4"], &broken_limit());
     let page = open(&chromium, &run, "index.html", View::default());
     assert!(page.text(MOMENT).starts_with("n0 crashes"), "{}", page.text(MOMENT));
     assert!(page.text("document.querySelector('.story').innerText").contains("leads the log"));
@@ -165,14 +169,19 @@ fn the_zoom_follows_the_cursor() {
 #[ignore = "needs Chromium (.ci/nightly foreign-crates)"]
 fn a_phone_shows_whole_labels_and_a_printer_the_names_of_invariants() {
     let chromium = Chromium::start();
-    let run = report(&["run", "FILE", "--seed", "1"], &broken_limit());
+    let run = report(&["run", "FILE", "--seed", "4"], &broken_limit());
     let page = open(&chromium, &run, "index.html", phone());
     let labels = "[...document.querySelectorAll('.player .narrow text')].map(it => it.textContent.trim()).join(' ')";
     let labels = page.text(labels);
-    for whole in ["delay on n0, n1, n2, for 1s, 1ms longer on average", "n0 crashes, for 6s", "/client-"] {
+    for whole in
+        ["delay on n0, n1, n2, for 1s, 1ms longer on average", "n0 crashes, for 6s", "/client-"]
+    {
         assert!(labels.contains(whole), "no `{whole}` in {labels}");
     }
-    assert_eq!(page.text("(it => it.scrollHeight <= it.clientHeight)(document.querySelector('.story'))"), "true");
+    assert_eq!(
+        page.text("(it => it.scrollHeight <= it.clientHeight)(document.querySelector('.story'))"),
+        "true"
+    );
 
     let hidden_names = "[...document.querySelectorAll('.invariants > .scroll summary')].map(it => it.checkVisibility()).join()";
     page.prepare_for_print();

@@ -136,7 +136,9 @@ fn the_first_screen_explains_a_random_failure() {
     let file = format!("{ROOT}/docs/examples/random-failure.json");
     let (_folder, file) = report_of(&["run", &file], Exit::Failed);
     let page = chromium.open(&file, "", View { width: 1400, height: 900, ..View::default() });
-    for selector in [".sentence", ".player .wide", ".cluster", ".story .fault", ".story [aria-current]"] {
+    for selector in
+        [".sentence", ".player .wide", ".cluster", ".story .fault", ".story [aria-current]"]
+    {
         assert!(is_on_screen(&page, selector), "{selector}");
     }
 }
@@ -155,7 +157,9 @@ fn the_first_screen_shows_a_broken_limit() {
     let page = chromium.open(&file, "", View::default());
     assert!(page.text("document.querySelector('.sentence').textContent").contains("at most 1s"));
     let red = "[fill=\"#B42318\"]";
-    for selector in [".sentence", &format!(".broken {red}"), &format!(".player .wide rect{red}"), ".cluster"] {
+    for selector in
+        [".sentence", &format!(".broken {red}"), &format!(".player .wide rect{red}"), ".cluster"]
+    {
         assert!(is_on_screen(&page, selector), "{selector}");
     }
     let page = chromium.open(&file, "", View { width: 390, ..View::default() });

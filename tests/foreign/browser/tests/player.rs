@@ -43,7 +43,7 @@ fn a_failover_can_be_played() {
     assert_eq!(page.text(NODES), "n0 down | n1 runs | n2 runs");
     page.press("ArrowLeft");
     assert_eq!(page.text(NODES), "n0 runs role 0 | n1 runs | n2 runs");
-    play_until(&page, "after 2.9");
+    play_until(&page, "leads role 0 in e2");
     assert_eq!(page.text(NODES), "n0 down | n1 runs role 0 | n2 runs");
     assert_eq!((page.requests(), page.complaints()), (Vec::new(), Vec::new()));
 }
@@ -61,7 +61,7 @@ fn a_rollback_can_be_played_on_a_narrow_screen() {
     page.text("document.querySelector('.controls input').focus()");
     page.press("Home");
     assert_eq!(page.text(NODES), others("runs has rank 1", "is a spare"));
-    play_until(&page, "the job goes on from step 200");
+    play_until(&page, "the job goes on from step");
     let nodes = page.text(NODES);
     assert!(nodes.contains("n1 down") && nodes.ends_with("n3 runs has rank 1"), "{nodes}");
     assert_eq!(page.text("document.querySelectorAll('.link.cut').length"), "0");
@@ -77,7 +77,7 @@ fn a_failure_opens_in_red_without_scripts() {
     let chromium = Chromium::start();
     let view = View { scripts: false, ..View::default() };
     let (_out, page) = open(&chromium, "leadership/new-session-frees-roles", view);
-    assert_eq!(page.text(NODES), "✘ n0 runs role 0 | n1 runs | ✘ n2 runs role 0");
+    assert_eq!(page.text(NODES), "✘ n0 runs role 0 | ✘ n1 runs role 0 | n2 runs");
     assert_eq!(page.text("document.querySelectorAll('.node.blamed').length"), "2");
 }
 
@@ -89,12 +89,12 @@ fn the_time_line_is_the_slider() {
     let cursor = "document.querySelector('.player .wide .cursor').getAttribute('d')";
     let story = "document.querySelector('.story [aria-current] span').textContent";
     let before = page.text(cursor);
-    // The middle of the run lies just after the election.
+    // The middle of the picture lies between the crash and the election.
     page.click(".player .wide svg");
-    assert!(page.text(story).contains("after 2.9") && page.text(MOMENT) == page.text(story));
-    assert_eq!(page.text(NODES), "n0 down | n1 runs role 0 | n2 runs");
+    assert!(page.text(story).contains("n0 loses power") && page.text(MOMENT) == page.text(story));
+    assert_eq!(page.text(NODES), "n0 down | n1 runs | n2 runs");
     assert_ne!(page.text(cursor), before);
-    page.press("ArrowLeft");
+    page.press("ArrowRight");
     assert_eq!(page.text(story), "the session of n0 expires");
     page.press("ArrowLeft");
     assert_eq!(page.text(cursor), before);

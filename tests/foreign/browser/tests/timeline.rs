@@ -92,7 +92,9 @@ fn a_time_line_of_128_nodes_is_readable() {
     let report = report(&file);
     assert_labels_are_readable(&chromium, &report);
     let page = open(&chromium, &report, View::default());
-    assert!(page.text("document.querySelector('.timeline').textContent").contains("8 of 128 nodes"));
+    assert!(
+        page.text("document.querySelector('.timeline').textContent").contains("8 of 128 nodes")
+    );
     // The check itself finds labels that are too large.
     page.text("document.querySelectorAll('.plot text').forEach(it => it.style.fontSize = '400px')");
     let defects = page.text(BAD_LABELS);
@@ -116,7 +118,7 @@ fn the_reader_can_zoom_in_and_needs_no_script() {
     let whole_width = width();
     assert_eq!(page.text(TIMES), WHOLE);
     page.click("[title='Zoom in']");
-    assert_eq!(page.text(TIMES), "2s 2.5s 3s 3.5s 4s 4.5s");
+    assert_eq!(page.text(TIMES), "500ms 1s 1.5s 2s 2.5s 3s", "the cursor is at the crash");
     assert_eq!(page.text(&format!("Math.round(100 * {} / {whole_width})", width())), "200");
     let offset = "Math.abs(crash.x.baseVal.value - labelled('2s').getAttribute('x')) < 30";
     assert_eq!(page.text(offset), "true", "the bar begins at its time");

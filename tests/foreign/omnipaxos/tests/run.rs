@@ -1,8 +1,8 @@
 //! OmniPaxos holds, a seed always shows the same run, and a replica that forgets is found.
 
 use interregnum_foreign_omnipaxos::Omni;
-use interregnum_sim::prelude::register;
 use interregnum_sim::outcome::{Observed, Outcome};
+use interregnum_sim::prelude::register;
 
 const CHAOS: &str = include_str!("../scenarios/chaos.json");
 const BLACKOUTS: &str = include_str!("../scenarios/blackouts.json");

@@ -1,8 +1,8 @@
 //! Random faults show each known defect of the crate. With the adapter's workaround, the same seeds hold.
 
 use interregnum_foreign_raft::TikvRaft;
-use interregnum_sim::prelude::register;
 use interregnum_sim::outcome::{Observed, Outcome};
+use interregnum_sim::prelude::register;
 use interregnum_sim::run::panics::record_panic_places;
 use interregnum_sim::scenario::Scenario;
 

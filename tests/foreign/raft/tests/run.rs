@@ -2,8 +2,8 @@
 
 use interregnum_foreign_raft::TikvRaft;
 use interregnum_sim::campaign::conformance;
-use interregnum_sim::prelude::{Registry, register};
 use interregnum_sim::outcome::Observed;
+use interregnum_sim::prelude::{Registry, register};
 
 const CHANGES: &str = include_str!("../scenarios/changes.json");
 

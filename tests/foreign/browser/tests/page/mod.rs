@@ -48,7 +48,8 @@ impl Chromium {
             path: Some(path),
             // Who runs tests as root, as in a container, has no use for it.
             sandbox: false,
-            idle_browser_timeout: PATIENCE,
+            // The browser is idle while a test makes its reports.
+            idle_browser_timeout: 10 * PATIENCE,
             args: vec![OsStr::new("--hide-scrollbars")],
             ..LaunchOptions::default()
         };

@@ -45,7 +45,7 @@ impl Runs {
     }
 
     fn of_test<M: Machine>(test: Simulation<M>) -> Self {
-            let test = test.needs_all_nodes().random_faults([]);
+        let test = test.needs_all_nodes().random_faults([]);
         let system = register(test);
         let scenario = system.description().assumptions.cloned();
         let prepared = system.prepare(&scenario.unwrap()).unwrap();
