@@ -130,7 +130,7 @@ impl<'a> Figure<'a> {
             let mut taken_until = i32::MIN;
             for span in row.spans.iter_mut().filter(|span| !span.label.is_empty()) {
                 if !narrow.has_room_for_label(span) {
-                    span.label.truncate(span.label.find(' ').unwrap_or(span.label.len()));
+                    span.label.truncate(span.label.find([' ', ',']).unwrap_or(span.label.len()));
                 }
                 let extent = narrow.label_extent(span);
                 if extent.start >= taken_until.max(narrow.x(span.from) - LETTER) {

@@ -45,6 +45,10 @@ fn a_failover_can_be_played() {
     assert_eq!(page.text(NODES), "n0 runs role 0 | n1 runs | n2 runs");
     play_until(&page, "leads role 0 in e2");
     assert_eq!(page.text(NODES), "n0 down | n1 runs role 0 | n2 runs");
+    assert_eq!(page.text("document.querySelectorAll('.link.cut').length"), "0");
+    page.text("document.querySelector('.controls input').focus()");
+    page.press("End");
+    assert_eq!(page.text("document.querySelectorAll('.link.cut').length"), "1");
     assert_eq!((page.requests(), page.complaints()), (Vec::new(), Vec::new()));
 }
 
@@ -64,10 +68,6 @@ fn a_rollback_can_be_played_on_a_narrow_screen() {
     play_until(&page, "the job goes on from step");
     let nodes = page.text(NODES);
     assert!(nodes.contains("n1 down") && nodes.ends_with("n3 runs has rank 1"), "{nodes}");
-    assert_eq!(page.text("document.querySelectorAll('.link.cut').length"), "0");
-    page.text("document.querySelector('.controls input').focus()");
-    page.press("End");
-    assert_eq!(page.text("document.querySelectorAll('.link.cut').length"), "3");
     assert_eq!((page.requests(), page.complaints()), (Vec::new(), Vec::new()));
 }
 
