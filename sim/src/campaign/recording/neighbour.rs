@@ -23,6 +23,8 @@ const MAX_LINES_AT_FAILURE: usize = 16;
 const MAX_DISTANCE: u64 = 20_000;
 /// No further candidate is run after this many events, so that a recording does not take much longer than the run.
 const MAX_EVENTS: u64 = 5_000_000;
+/// A longer run gets no neighbour, because that takes at least five more runs. Its reduced run gets one.
+const MAX_EVENTS_OF_RUN: u64 = 100_000;
 /// The largest number of candidates.
 const MAX_CANDIDATES: usize = 24;
 
@@ -47,6 +49,9 @@ pub(super) fn find_neighbour(
     trace: &LineSelector,
     monitor: &dyn Monitor,
 ) -> Result<Option<NeighbourRun>, SearchCancelled> {
+    if failed.events > MAX_EVENTS_OF_RUN {
+        return Ok(None);
+    }
     let mut event_count = 0;
     let count = (system.max_repeated_runs(failed) / 10) as usize;
     for Candidate { difference, scenario: changed, seed } in

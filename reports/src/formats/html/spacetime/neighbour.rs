@@ -22,7 +22,7 @@ pub(super) fn section(recording: &FailureRecording) -> Html {
             None if recording.interrupted => {
                 p.soft { "The search for a similar run that did not fail was interrupted." }
             }
-            None => p.soft { "No similar run without the failure was found." },
+            None => p.soft { "No similar run without the failure was found. None is searched for a run of more than 100,000 events." },
         }
     }
 }
