@@ -200,7 +200,8 @@ impl<'s> FailureStory<'s, '_> {
             let shared_names = names.intersection(&failure_names).count();
             let is_involved = !nodes.intersection(self.involved).is_empty();
             let rating = (shared_names, is_near, is_involved);
-            if shared_names > 0 || is_near || is_involved && !is_about_one_key {
+            if shared_names > 0 || is_near || is_involved && (names.is_empty() || !is_about_one_key)
+            {
                 rated.push((rating, moment.at_ns, index));
             }
         }
