@@ -106,7 +106,7 @@ fn the_cause_of_a_delivery_is_the_step_of_its_sender() {
 #[test]
 #[ignore = "needs several seconds (.ci/run)"]
 fn branches_fail_only_with_the_bug_and_more_often_the_later_they_begin() {
-    let bug = "paxos/ignores-reported-value";
+    let bug = "register/reader-never-recovers";
     let (_, json, _) = interregnum(&["replay", bug, "--format", "json", "--quiet"]);
     let failed_at_ns = json_of(&json)["run"]["violation"]["at_ns"].as_u64().unwrap();
     let failing = |at_ns: u64, further: &[&str]| -> u32 {

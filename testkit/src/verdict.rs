@@ -82,7 +82,7 @@ impl<M: Machine> Simulation<M> {
     /// # Panics
     /// - If two calls of the test contradict each other.
     /// - If a run fails. The message explains the failure, and names an HTML report in cargo's `target` folder.
-    /// - If no run has exercised a property, or more than a quarter of the runs are inconclusive, or a twentieth end at a
+    /// - If no run has exercised a property, or more than half of the runs are inconclusive, or a twentieth end at a
     ///   limit of the simulator.
     /// - If no run catches one of the planted bugs, unless the test uses [`Self::scenario_file`].
     /// - If one of the known failures does not occur.

@@ -15,7 +15,7 @@ use interregnum_sim::system::Wording;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The rows that a story should have at most. A stall needs further ones for its notes.
-const MAX_ROWS: usize = 19;
+const MAX_ROWS: usize = 17;
 const MAX_ROWS_OF_STALL: usize = 22;
 const MAX_LOOSE_EVIDENCE: usize = 2;
 /// The most pieces of evidence that are always told, and the most further steps that compete for the room.
