@@ -20,7 +20,7 @@ const MAX_ROWS_OF_STALL: usize = 22;
 const MAX_LOOSE_EVIDENCE: usize = 2;
 /// The most pieces of evidence that are always told, and the most further steps that compete for the room.
 const MAX_EVIDENCE: usize = 4;
-const MAX_FURTHER_STEPS: usize = 8;
+const MAX_FURTHER_STEPS: usize = 7;
 /// The most moments of the system, and the most changes of roles, at each end of a stall.
 const MAX_MOMENTS_OF_STALL: usize = 2;
 /// The characters that are kept free for a change of state.

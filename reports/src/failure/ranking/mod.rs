@@ -248,7 +248,7 @@ impl<'s, 't> Search<'s, 't> {
             ];
             sources.extend(reasons.iter().find(|reason| reason.0).map(|reason| (reason.1, index)));
         }
-        for decision in self.decisions(&is_involved) {
+        for decision in self.decisions(origin) {
             sources.extend([decision, self.steps.initiator_of(decision)].map(|step| (HOP, step)));
         }
         // A new leader may lack what the former one told its clients.
@@ -277,11 +277,14 @@ impl<'s, 't> Search<'s, 't> {
         sources
     }
 
-    /// Returns the last steps in which the involved processes have set fields that rarely change. A wrong value lasts from there.
-    fn decisions(&self, is_involved: &dyn Fn(&TraceStep<'_>) -> bool) -> Vec<usize> {
+    /// Returns the last steps in which the processes of the evidence, or the suspects, have set fields that rarely change.
+    /// A wrong value lasts from there.
+    fn decisions(&self, origin: &Origin<'_>) -> Vec<usize> {
+        let actors = origin.steps.iter().map(|index| self.steps.all[*index].actor());
+        let involved = BTreeSet::from_iter(actors.chain(origin.suspects.iter().copied()));
         let mut setters = BTreeMap::<_, Vec<usize>>::new();
         for (index, step) in self.steps.all.iter().enumerate() {
-            for (field, _) in step.fields.iter().filter(|_| is_involved(step)) {
+            for (field, _) in step.fields.iter().filter(|_| involved.contains(step.actor())) {
                 setters.entry((step.actor(), field)).or_default().push(index);
             }
         }
