@@ -244,6 +244,12 @@ impl<'t> Habits<'t> {
             if is_input || action.kind == Kind::Replied || goes_on(action) {
                 continue;
             }
+            let end = steps.processes[steps.all[last].actor()].end;
+            let mut timers = end.into_iter().flat_map(|end| &end.timers);
+            if action.kind == Kind::Fired && timers.any(|(name, _)| name.starts_with(&action.name))
+            {
+                continue;
+            }
             let is_burst = at(last).saturating_sub(at(first)) < steps.failed_at_ns / PARTS_OF_RUN;
             if indices.len() < MIN_HABIT || is_burst {
                 continue;
