@@ -284,7 +284,10 @@ impl<'s, 't> Search<'s, 't> {
         let involved = BTreeSet::from_iter(actors.chain(origin.suspects.iter().copied()));
         let mut setters = BTreeMap::<_, Vec<usize>>::new();
         for (index, step) in self.steps.all.iter().enumerate() {
-            for (field, _) in step.fields.iter().filter(|_| involved.contains(step.actor())) {
+            if !involved.contains(step.actor()) {
+                continue;
+            }
+            for (field, _) in &step.fields {
                 setters.entry((step.actor(), field)).or_default().push(index);
             }
         }
