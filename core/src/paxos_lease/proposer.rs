@@ -26,6 +26,9 @@ pub(super) struct Proposer {
     slow_attempt_time: Span,
     #[stable_hash(skip)]
     pub(super) witnessed: WitnessedAttempts,
+    /// True if a request for acceptances has got no majority, and this node has not held the lease since. It only sets a timer.
+    #[stable_hash(skip)]
+    pub(super) lets_others_go_first: bool,
 }
 
 /// The speed of other nodes' attempts. The time from their request for a promise to that for an acceptance is a round trip.
@@ -94,6 +97,9 @@ impl<R: Rules> PaxosLease<R> {
         cx.arm(Timer::Attempt, self.pause_between_attempts(config));
         if let Some(attempt) = self.proposer.attempt.take() {
             cx.probe("paxos-lease/attempt-abandoned");
+            if attempt.phase == Phase::Accepting && config.rules.gives_way() {
+                self.proposer.lets_others_go_first = true;
+            }
             self.proposer.abandoned.take_if(|earlier| earlier.requested_until.is_passed(now));
             self.proposer.abandoned.get_or_insert(attempt);
         }
@@ -153,6 +159,18 @@ impl<R: Rules> PaxosLease<R> {
         }
         let room = min.times(u64::from(config.settings().members) + 1);
         Window { min, max: configured.max.max(room) }
+    }
+
+    /// Handles a lease that this node has recorded for another one.
+    ///
+    /// A node that hears no acceptances would win as many attempts as the others, and each would block the lease for a whole
+    /// grant. So its next attempt waits until the others have had their turn after this record.
+    pub(super) fn give_way(&self, config: &Config<R>, cx: &mut Context<'_, Self>) {
+        if self.proposer.lets_others_go_first && self.proposer.held_lease.is_none() {
+            let pause = self.pause_between_attempts(config);
+            let turn = config.terms().grant + pause.max;
+            cx.arm(Timer::Attempt, Window { min: turn + pause.min, max: turn + pause.max });
+        }
     }
 
     /// Measures the answer of another node. An answer to an abandoned attempt shows that attempts need more time, and a fast

@@ -113,6 +113,11 @@ pub trait ProposerRules {
         true
     }
 
+    /// Returns true if a node lets the others ask first after its request for acceptances has got no majority.
+    fn gives_way(&self) -> bool {
+        true
+    }
+
     /// Returns true if a node may ask for the lease after its disk lost the number of its starts.
     fn may_propose_after_amnesia(&self) -> bool {
         false

@@ -110,6 +110,8 @@ interregnum_sim::planted_bugs! {
         "a node that does not hold the lease keeps the long pauses of a slow time, so that a later failover is slow too";
     "E41" IgnoresLateRefusals = "ignores-late-refusals", caught by "V10":
         "only late grants lengthen the pauses between attempts, so that two nodes refuse each other for minutes";
+    "E43" DeafNodeCompetes = "deaf-node-competes", caught by "sick nodes":
+        "a node that hears no acceptances asks as often as the others, and each of its records blocks the lease for a whole grant";
 
     exempt
     "E9" = "subtraction-wraps":
@@ -190,6 +192,8 @@ interregnum_sim::planted_rules! {
         BystanderStaysSlow => measured;
     fn learns_from_others() -> bool:
         IgnoresLateRefusals => false;
+    fn gives_way() -> bool:
+        DeafNodeCompetes => false;
     fn may_use_ballot(start_is_durable: bool) -> bool:
         StartNotDurable => true,
         AsksBeforeStartIsDurable => true;
