@@ -64,7 +64,7 @@ impl<M: Machine> Liveness<'_, M> {
         }
     }
 
-    /// Lengthens a limit for slowness, for lost messages and for timeouts that have rightly grown.
+    /// Lengthens a limit for slowness, for sick nodes, for lost messages and for timeouts that have rightly grown.
     fn lengthen(&mut self, terms: &mut Terms, slow_limit: Option<Span>, view: View<'_, M>) {
         let mut limit = terms.stated;
         if let Some(slowness) = self.slow_faults.present(&self.guarantee.under_slowness) {
@@ -75,6 +75,11 @@ impl<M: Machine> Liveness<'_, M> {
             } else {
                 terms.excuse.get_or_insert(Excuse::Slowness);
             }
+        }
+        if let Some(recovery) = self.guarantee.full_recovery
+            && !self.health.faults.are_constant()
+        {
+            limit = limit + recovery.time_of_sick_nodes;
         }
         if terms.excuse.is_none() && self.allowance.is_none() {
             self.allowance = Some(self.present_allowance(view));

@@ -22,6 +22,8 @@ pub struct FullRecovery {
     pub(crate) serves_each_client: bool,
     /// `None` until [`Self::working_beside_sick_nodes`].
     pub(crate) roles_of_sick_nodes: Option<&'static [&'static str]>,
+    /// Zero until [`Self::slower_beside_sick_nodes`].
+    pub(crate) time_of_sick_nodes: Span,
 }
 
 impl FullRecovery {
@@ -34,6 +36,7 @@ impl FullRecovery {
             is_stated: false,
             serves_each_client: true,
             roles_of_sick_nodes: None,
+            time_of_sick_nodes: Span::ZERO,
         }
     }
 
@@ -56,6 +59,12 @@ impl FullRecovery {
     #[must_use]
     pub const fn working_beside_sick_nodes(self, kept_roles: &'static [&'static str]) -> Self {
         Self { roles_of_sick_nodes: Some(kept_roles), ..self }
+    }
+
+    /// Lengthens the limits of the first rule by `time` while a node is sick, because it may keep its role and work slowly.
+    #[must_use]
+    pub const fn slower_beside_sick_nodes(self, time: Span) -> Self {
+        Self { time_of_sick_nodes: time, ..self }
     }
 
     /// Returns the target of the further failover with this number. The roles take turns.

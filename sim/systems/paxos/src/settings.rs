@@ -162,6 +162,13 @@ impl PaxosSettings {
             .saturating_add(2)
     }
 
+    /// Returns the longest time that a sick leader may take for each entry without giving up.
+    #[must_use]
+    pub fn patience_of_leader(&self, scenario: &Scenario) -> Span {
+        let rounds = u64::from(self.abdication_rounds) + 2 * u64::from(self.stall_rounds(scenario));
+        self.heartbeat_range(scenario).max.times(rounds + 1)
+    }
+
     /// Returns the number of rounds that leaders outside the healed nodes can waste.
     ///
     /// A leader whose disk hangs is detected after the rounds that a sync may take. A leader that cannot settle a

@@ -313,7 +313,10 @@ impl System for LeadershipSystem {
 
     fn recovers_fully(&self, setup: &Setup<'_, Self>) -> Option<FullRecovery> {
         let roles = &["holder", "log-leader"];
-        Some(FullRecovery::within(self.calm_bound(setup), roles).working_beside_sick_nodes(roles))
+        let recovery = FullRecovery::within(self.calm_bound(setup), roles)
+            .working_beside_sick_nodes(roles)
+            .slower_beside_sick_nodes(setup.settings.backlog_bound(setup.load, setup.scenario));
+        Some(recovery)
     }
 
     fn slow_service(&self, setup: &Setup<'_, Self>, slowness: &Slowness) -> Option<SlowService> {

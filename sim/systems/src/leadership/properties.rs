@@ -190,7 +190,8 @@ pub(crate) const V2: Property = Property::liveness(
     "every role that a client process wants gets a leader after faults",
     "once a majority is healed, each role that one of its client processes wants gets a leader that wants the role. \
      The bound is the sum of three times: the log's bound for a leader or for catching up, three sessions at the \
-     slowest clock, and 12 beats with their exchanges. A change of members adds its own bound. Each request to lead is \
+     slowest clock, and 12 beats with their exchanges. A change of members adds its own bound. While a node is sick, each \
+     full window of the log adds the time for which a sick leader of the log may stay. Each request to lead is \
      answered. The bound assumes that client processes keep waiting once a role has had no leader for two sessions. \
      Before that nothing is promised: a service waits a whole session anew after each start, so a dead leader keeps \
      its role while every service restarts more often than that",

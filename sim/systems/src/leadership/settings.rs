@@ -210,10 +210,20 @@ impl LeadershipSettings {
         let attempt =
             scenario.network.delay.longest().times(4) + scenario.disks.sync.longest().times(3);
         let beats = self.session_terms(scenario).beat.times(MAX_ATTEMPTS);
-        let full_windows = self.longest_backlog(load, scenario) / self.log.window.max(1);
         clock_error(scenario).longest_real_time(beats)
             + attempt.times(MAX_ATTEMPTS)
-            + attempt.times(full_windows)
+            + attempt.times(self.full_windows(load, scenario))
+    }
+
+    /// Returns the time that a request may wait in the backlog while a node is sick. The log keeps a sick leader that gets each
+    /// window chosen within its patience.
+    pub(super) fn backlog_bound(&self, load: &Users, scenario: &Scenario) -> Span {
+        self.log.patience_of_leader(scenario).times(self.full_windows(load, scenario))
+    }
+
+    /// Returns the highest number of times that the log's window fills before a request.
+    fn full_windows(&self, load: &Users, scenario: &Scenario) -> u64 {
+        self.longest_backlog(load, scenario) / self.log.window.max(1)
     }
 
     /// Returns the highest number of changes that may reach the log before a request: one for each client and each of
