@@ -9,22 +9,20 @@ use super::episodes::composed::Composer;
 use super::fault_generator::FaultGenerator;
 use super::focus::Focus;
 use super::kind_options::{is_left_to_episodes, is_untolerated};
-use super::period::Periods;
 use super::spread::Spread;
 use super::stopped_nodes::tolerated_stops;
 use super::style::Style;
-use super::sweep::{Sweep, SweptRun};
-use super::{FaultList, commands, episodes, spared_clients, time_until_calm};
+use super::sweep::Sweep;
+use super::{FaultList, commands, episodes, period, spared_clients, time_until_calm};
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::scenario::{
-    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Fault, MemberChange, Ratio, Scenario, SeamTrigger,
+    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Fault, MemberChange, Ratio, SeamTrigger,
 };
 use crate::system::configured::ConfiguredSystem;
 use crate::system::plan_odds as odds;
 use crate::system::plan_odds::is_extreme_seed;
 use interregnum_core::Span;
 
-/// The random faults of a run.
 #[derive(Debug, Default)]
 pub(super) struct RandomFaults {
     /// The faults, ordered by time.
@@ -50,8 +48,7 @@ pub(super) fn random_faults(
     cluster: &ClusterInfo<'_>,
     seed: u64,
 ) -> RandomFaults {
-    if let Some(swept) = Sweep::of(system, cluster).run_of(seed, cluster, system.calm_bound()) {
-        let mut generated = RandomFaults::of_sweep(swept, system.scenario());
+    if let Some(mut generated) = Sweep::of(system, cluster).run_of(system, cluster, seed) {
         generated.limit_stopped_nodes(chaos, cluster);
         return generated;
     }
@@ -111,7 +108,7 @@ pub(super) fn random_faults(
         generated.faults.extend(episodes::clients::random_faults(cluster, rng));
     }
     if cluster.random_changes > 0 {
-        generated.add_changes(chaos, cluster, plan_rng);
+        generated.add_changes(cluster, plan_rng);
     }
     if chaos.settings == ChaosSettings::Drawn && is_extreme_seed(seed) {
         generated.add_worst_clocks(cluster, seed);
@@ -131,8 +128,7 @@ pub(super) fn random_faults(
         generated.faults.extend(commands::random_starts(cluster, rng));
     }
     generated.faults.sort_by_key(|fault| fault.at);
-    let may_end_faults = generated.changes.is_empty() && generated.untolerated_kinds.is_empty();
-    generated.add_periods(&Periods { system, cluster, seed, may_end_faults });
+    generated.add_periods(system, cluster, seed);
     generated.limit_stopped_nodes(chaos, cluster);
     generated.list_special_kinds(cluster);
     generated
@@ -180,25 +176,6 @@ fn choose_kinds(cluster: &ClusterInfo<'_>, is_dense: bool, rng: &mut SeededRng) 
 }
 
 impl RandomFaults {
-    fn of_sweep(swept: SweptRun, scenario: &Scenario) -> Self {
-        let SweptRun { single, description, faults, changes, mut calm_at, longest_wait } = swept;
-        let is_timed = scenario.fault_count() > 0 || !scenario.node_settings.is_empty();
-        if is_timed || scenario.duration.is_some() {
-            calm_at = calm_at.max(time_until_calm(scenario));
-        }
-        Self {
-            faults,
-            changes,
-            options: vec![("lasting faults".to_owned(), description)],
-            calm_at: Some(calm_at),
-            calm_waits_up_to: (longest_wait > Span::ZERO).then_some(longest_wait),
-            focus: Some(
-                single.map_or(Focus::Pair, |it| Focus::Single { fault: it, had_effect: false }),
-            ),
-            ..Self::default()
-        }
-    }
-
     /// Lets each clock be as fast or as slow as it may be, in place of the other faults of their rates.
     fn add_worst_clocks(&mut self, cluster: &ClusterInfo<'_>, seed: u64) {
         let mut rng = SeededRng::new(seed, RandomSource::WorstClocks);
@@ -251,21 +228,21 @@ impl RandomFaults {
 
     /// Chooses the options of one kind of independent faults, and then the faults.
     fn add_kind(&mut self, kind: ChaosKind, chaos: &Chaos, cluster: &ClusterInfo<'_>, seed: u64) {
-        let generator = FaultGenerator::new(kind, chaos, cluster, seed);
+        let generator = FaultGenerator::new(kind, chaos.limits, cluster, seed);
         self.options.push((kind.name().to_owned(), generator.options.to_string()));
         if generator.options.exceeds(chaos.limits, &cluster.tolerance) {
             self.untolerated_kinds.push(kind);
         }
-        self.faults.extend(generator.generate(chaos.lasts.0));
+        self.faults.extend(generator.generate());
     }
 
     /// Adds changes of members, and the faults that aim at them. In some runs these are the only faults, but a
     /// run with rare changes would be idle without others.
-    fn add_changes(&mut self, chaos: &Chaos, cluster: &ClusterInfo<'_>, mut rng: SeededRng) {
+    fn add_changes(&mut self, cluster: &ClusterInfo<'_>, mut rng: SeededRng) {
         let are_frequent =
             cluster.chaos_length <= Span::secs(5).times(cluster.random_changes.into());
         let is_alone = rng.chance(odds::ONLY_FAULTS_AROUND_CHANGES) && are_frequent;
-        let (changes, faults) = episodes::changes::random_changes(chaos, cluster, rng);
+        let (changes, faults) = episodes::changes::random_changes(cluster, rng);
         if is_alone && !faults.is_empty() {
             self.faults.clear();
             self.untolerated_kinds.clear();
@@ -324,14 +301,15 @@ impl RandomFaults {
         }
     }
 
-    fn add_periods(&mut self, periods: &Periods<'_>) {
-        let usual_end = periods.cluster.chaos_length;
+    fn add_periods(&mut self, system: &dyn ConfiguredSystem, cluster: &ClusterInfo<'_>, seed: u64) {
+        let may_end_faults = self.changes.is_empty() && self.untolerated_kinds.is_empty();
+        let usual_end = cluster.chaos_length;
         let mut end = usual_end;
-        for period in periods.choose() {
+        for period in period::choose(system, cluster, seed, may_end_faults) {
             self.options.push(period.option());
             end = period.end_of_faults(end);
             period.insert_into(&mut self.faults);
-            self.calm_at = Some(time_until_calm(periods.system.scenario()) + (end - usual_end));
+            self.calm_at = Some(time_until_calm(system.scenario()) + (end - usual_end));
         }
     }
 

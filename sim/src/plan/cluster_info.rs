@@ -89,7 +89,7 @@ impl<'s> ClusterInfo<'s> {
         let roles = system.target_words();
         let expendable_nodes = match chaos.limits {
             ChaosLimits::Beyond => NodeSet::first(node_count),
-            ChaosLimits::Tolerated => damage_budget.expendable_nodes(),
+            ChaosLimits::Tolerated => damage_budget.expendable_nodes,
         };
         let is_allowed = |kind: &ChaosKind| {
             let is_beyond = chaos.limits == ChaosLimits::Beyond;

@@ -23,7 +23,7 @@ pub(crate) struct DamageBudget {
     seed: u64,
     all_nodes: NodeSet,
     /// The nodes that may lose all data.
-    expendable_nodes: NodeSet,
+    pub(super) expendable_nodes: NodeSet,
     /// The number of other nodes that may lose their copy of a chunk. Each chunk has its own choice of nodes.
     other_damaged_copies: u32,
 }
@@ -34,15 +34,9 @@ impl DamageBudget {
         let all_nodes = NodeSet::first(node_count);
         let mut rng = SeededRng::new(seed, RandomSource::Atlas);
         let expendable_count = rng.index(max_damaged_copies as usize + 1).unwrap_or(0);
-        let expendable_count = u32::try_from(expendable_count).unwrap_or(0);
-        let expendable_nodes = random_nodes(all_nodes, expendable_count, &mut rng);
+        let expendable_nodes = random_nodes(all_nodes, to_u32(expendable_count), &mut rng);
         let other_damaged_copies = max_damaged_copies.saturating_sub(expendable_nodes.len());
         Self { seed, all_nodes, expendable_nodes, other_damaged_copies }
-    }
-
-    /// Returns the nodes that may lose all data.
-    pub(crate) const fn expendable_nodes(&self) -> NodeSet {
-        self.expendable_nodes
     }
 
     /// Returns true if a record of this chunk may be damaged at `node`. `is_torn` is true if a power failure damages it
@@ -111,18 +105,16 @@ mod tests {
         let mut torn = NodeSet::EMPTY;
         for seed in 0..50 {
             let damage_budget = DamageBudget::random(5, 2, seed);
-            expendable = expendable.union(damage_budget.expendable_nodes());
-            assert!(damage_budget.expendable_nodes().len() <= 2);
+            expendable = expendable.union(damage_budget.expendable_nodes);
+            assert!(damage_budget.expendable_nodes.len() <= 2);
             for number in 0..20 {
                 let affected =
                     |node: &NodeId| damage_budget.allows(*node, Chunk::Replicated(number), false);
                 let affected: NodeSet = NodeId::first(5).filter(affected).collect();
-                assert!(
-                    affected.len() == 2 && damage_budget.expendable_nodes().is_subset(affected)
-                );
+                assert!(affected.len() == 2 && damage_budget.expendable_nodes.is_subset(affected));
                 damaged = damaged.union(affected);
             }
-            for node in NodeSet::first(5).difference(damage_budget.expendable_nodes()).iter() {
+            for node in NodeSet::first(5).difference(damage_budget.expendable_nodes).iter() {
                 let allows = |tears| {
                     [0, 1].map(|number| {
                         damage_budget.allows(node, Chunk::Spare { number, of: 2 }, tears)

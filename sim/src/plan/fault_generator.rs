@@ -1,14 +1,15 @@
 //! Generates independent faults of one kind.
 
 use super::cluster_info::ClusterInfo;
+use super::episodes::script::holder_of;
 use super::kind_options::{KindOptions, MAX_FAULTS};
 use super::{FaultList, random_rate};
 use crate::cluster::rng::{DelayDistribution, RandomSource, SeededRng};
 use crate::scenario::{
-    AffectedDisks, Bandwidth, Chaos, ChaosKind, ClockRate, ClockStep, CloggedLinks, Crash,
-    DamagedRecords, Delay, DiskErrors, DiskOperation, Duration, Fault, FaultKind, FaultyDisks,
-    HeldMessages, MessageShare, Partition, PartitionShape, Pause, PowerLoss, Ratio, SeamTrigger,
-    SlowDisk, SlowMessages, SlowNodes, Target, ThrottledLinks, TornWrite, UnavailableDisks,
+    ChaosKind, ChaosLimits, ClockStep, CloggedLinks, Crash, DamagedRecords, Delay, DiskErrors,
+    DiskOperation, Duration, Fault, FaultKind, FaultyDisks, HeldMessages, MessageShare, Partition,
+    PartitionShape, Pause, PowerLoss, Ratio, SeamTrigger, SlowDisk, SlowMessages, Target,
+    TornWrite,
 };
 use crate::system::plan_odds;
 use interregnum_core::Span;
@@ -26,12 +27,12 @@ pub(super) struct FaultGenerator<'s> {
 impl<'s> FaultGenerator<'s> {
     pub(super) fn new(
         kind: ChaosKind,
-        chaos: &Chaos,
+        limits: ChaosLimits,
         cluster: &'s ClusterInfo<'s>,
         seed: u64,
     ) -> Self {
         let mut rng = SeededRng::new(seed, RandomSource::Chaos(kind as u8));
-        let options = KindOptions::random(kind, chaos, cluster, &mut rng);
+        let options = KindOptions::random(kind, limits, cluster, &mut rng);
         let mut generator = Self { options, cluster, rng };
         if kind == ChaosKind::Partition {
             generator.choose_common_shape();
@@ -39,13 +40,13 @@ impl<'s> FaultGenerator<'s> {
         generator
     }
 
-    /// Generates all faults of this kind, at random times until `chaos_length` is over.
-    pub(super) fn generate(mut self, chaos_length: Span) -> FaultList {
+    /// Generates all faults of this kind, at random times until the time of faults is over.
+    pub(super) fn generate(mut self) -> FaultList {
         let mean_gap = self.options.mean_gap;
         let mean_length = self.options.mean_length;
         let mut faults = Vec::new();
         let mut begins_at = self.random_span(mean_gap);
-        while begins_at < chaos_length && (faults.len() as u64) < MAX_FAULTS {
+        while begins_at < self.cluster.chaos_length && (faults.len() as u64) < MAX_FAULTS {
             let length = self.random_span(mean_length).max(Span::millis(1));
             faults.extend(self.random_fault(begins_at, length));
             begins_at = begins_at + self.random_span(mean_gap).max(Span::millis(1));
@@ -107,29 +108,26 @@ impl<'s> FaultGenerator<'s> {
             K::Clog => F::Clog(CloggedLinks { target: self.link_end(), only }),
             K::Throttle => {
                 // From 10 to 100,000 small messages in a second.
-                let bandwidth = Bandwidth(8_000 * 10_u64.pow((self.rng.word() % 5) as u32));
-                F::Throttle(ThrottledLinks {
-                    bandwidth,
-                    target: Some(self.random_node()),
-                    only: None,
-                })
+                let bits_per_second = 8_000 * 10_u64.pow((self.rng.word() % 5) as u32);
+                Fault::throttle(self.random_node(), bits_per_second).kind
             }
-            K::Slow => {
-                F::Slow(SlowNodes { target: self.random_target(), times, per_message: None })
-            }
+            K::Slow => Fault::slow(self.random_target(), times).kind,
             K::ClockRate => {
                 let ppm = random_rate(self.options.max_ppm, &mut self.rng);
-                F::ClockRate(ClockRate { target: self.random_target(), ppm })
+                Fault::clock_rate(self.random_target(), ppm).kind
             }
             K::ClockStep => F::ClockStep(self.random_clock_step()),
             K::Rot => F::Rot(self.random_records()),
             K::BadSector => F::BadSector(self.random_records()),
             K::DiskError => F::DiskError(self.random_disk_errors()),
-            K::FullDisk => F::FullDisk(AffectedDisks { target: self.random_node() }),
+            K::FullDisk => Fault::full_disk(self.random_node()).kind,
             K::SlowDisk => F::SlowDisk(SlowDisk { target: self.random_node(), extra, from: None }),
-            K::HungDisk => F::HungDisk(self.random_unavailable_disk()),
-            K::DeadDisk => F::DeadDisk(self.random_unavailable_disk()),
-            K::BlankDisk => F::BlankDisk(self.random_expendable_disk()?),
+            K::HungDisk => Fault::hung_disk(self.random_node()).kind,
+            K::DeadDisk => Fault::dead_disk(self.random_node()).kind,
+            K::BlankDisk => {
+                let nodes = Vec::from_iter(self.cluster.expendable_nodes.iter());
+                Fault::blank_disk(self.rng.choose(&nodes)?.0.into()).kind
+            }
             K::LostWrite => F::LostWrite(self.random_faulty_disk()),
             K::MisdirectedWrite => F::MisdirectedWrite(self.random_faulty_disk()),
             K::StaleRead => F::StaleRead(self.random_faulty_disk()),
@@ -158,15 +156,6 @@ impl<'s> FaultGenerator<'s> {
             _ => Some(DiskOperation::Sync),
         };
         DiskErrors { target, ratio: self.options.affected_ratio, only, from: None }
-    }
-
-    fn random_unavailable_disk(&mut self) -> UnavailableDisks {
-        UnavailableDisks { target: self.random_node(), from: None }
-    }
-
-    fn random_expendable_disk(&mut self) -> Option<AffectedDisks> {
-        let nodes: Vec<_> = self.cluster.expendable_nodes.iter().collect();
-        Some(AffectedDisks { target: self.rng.choose(&nodes)?.0.into() })
     }
 
     fn random_faulty_disk(&mut self) -> FaultyDisks {
@@ -200,7 +189,7 @@ impl<'s> FaultGenerator<'s> {
             return group;
         }
         match self.rng.choose(&self.cluster.roles) {
-            Some(role) if has_role => Target::Any { word: (*role).to_owned(), other_than: None },
+            Some(role) if has_role => holder_of(role),
             _ => self.random_node(),
         }
     }

@@ -6,7 +6,7 @@
 use super::cluster_info::ClusterInfo;
 use crate::cluster::rng::SeededRng;
 use crate::scenario::{
-    Chaos, ChaosKind, ChaosLimits, Delay, Duration, LinkKind, MessageFilter, PartitionShape, Ratio,
+    ChaosKind, ChaosLimits, Delay, Duration, LinkKind, MessageFilter, PartitionShape, Ratio,
     SeamSide, Target,
 };
 use crate::system::Tolerance;
@@ -29,7 +29,6 @@ pub(super) struct KindOptions {
     pub(super) extra_delay: Delay,
     /// The factor by which everything takes longer on a slow node.
     pub(super) slowdown: u16,
-    /// The mean step of a wall clock.
     pub(super) mean_clock_step: Span,
     /// The highest error of a clock's rate, in parts per million. 0 for other kinds of faults.
     pub(super) max_ppm: u32,
@@ -50,12 +49,12 @@ const UNTOLERATED_PPM: u32 = 300_000;
 impl KindOptions {
     pub(super) fn random(
         kind: ChaosKind,
-        chaos: &Chaos,
+        limits: ChaosLimits,
         cluster: &ClusterInfo<'_>,
         rng: &mut SeededRng,
     ) -> Self {
         // A long run has rarer faults, so that their number stays limited. A short run still has a few of each kind.
-        let chaos_length = chaos.lasts.0.as_nanos();
+        let chaos_length = cluster.chaos_length.as_nanos();
         let wanted_gap = cluster.odds.min_mean_gap.min(Span::nanos(chaos_length / 10));
         let min_gap = Span::millis(100).max(Span::nanos(chaos_length / MAX_FAULTS)).max(wanted_gap);
         let min_length = cluster.odds.min_mean_length;
@@ -66,13 +65,14 @@ impl KindOptions {
         // The probability of loss may reach 100 % on some links only, such as those of clients, which can lose their
         // connection.
         let max_thousandths = if filter.is_some() { 1000 } else { 600 };
-        let affected_ratio = Ratio::ppm(random_between(rng, 10, max_thousandths) * 1000);
+        // The generator works with spans, so these and those of `slowdown` stand for plain numbers.
+        let thousandths = rng.between(Span::nanos(10), Span::nanos(max_thousandths)).as_nanos();
+        let affected_ratio = Ratio::ppm(u32::try_from(thousandths * 1000).unwrap_or(0));
         let mean = Duration(rng.log_uniform(Span::millis(1), Span::millis(400)));
         let extra_delay = Delay { min: Duration(Span::ZERO), mean, max: None };
-        // `log_uniform` works with spans, so this one stands for a plain number.
         let slowdown = rng.log_uniform(Span::nanos(2), Span::nanos(100)).as_nanos();
         let tolerated_ppm = cluster.tolerance.clock_rate_ppm;
-        let is_untolerated = chaos.limits == ChaosLimits::Beyond && rng.chance(Ratio::ppm(500_000));
+        let is_untolerated = limits == ChaosLimits::Beyond && rng.chance(Ratio::ppm(500_000));
         let max_ppm = tolerated_ppm.max(if is_untolerated { UNTOLERATED_PPM } else { 0 });
         Self {
             kind,
@@ -204,11 +204,6 @@ impl fmt::Display for KindOptions {
         }
         Ok(())
     }
-}
-
-/// Returns a random number from `min` to `max`.
-fn random_between(rng: &mut SeededRng, min: u64, max: u64) -> u32 {
-    u32::try_from(rng.between(Span::nanos(min), Span::nanos(max)).as_nanos()).unwrap_or(0)
 }
 
 /// Rounds down to milliseconds, for people.

@@ -49,12 +49,11 @@ use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::plan::survey::Survey;
 use crate::scenario::Spread;
 use crate::scenario::{
-    Chaos, ChaosKind, ChaosLimits, Clocks, Duration, Expectation, ExpectedResult, Fault, FaultKind,
+    Chaos, ChaosKind, ChaosLimits, Duration, Expectation, ExpectedResult, Fault, FaultKind,
     MemberChange, Members, Network, Partition, Ratio, Scenario, Target,
 };
 use crate::system::configured::ConfiguredSystem;
 use crate::system::{Chunk, NodeKind};
-use chaos::RandomFaults;
 use cluster_info::ClusterInfo;
 use damage_budget::{DamageBudget, fewest_members};
 use focus::{Focus, SingleFault};
@@ -79,7 +78,6 @@ const SCRIPTED_FAULTS: u32 = 2_000_000;
 /// A list of faults that is cheap to extend, sort and filter. A run has hundreds.
 type FaultList = Vec<Box<Fault>>;
 
-/// The plan of a run.
 #[derive(Clone, Debug)]
 pub(crate) struct Plan {
     /// The faults. In the run, a fault is identified by its index in this list.
@@ -110,7 +108,6 @@ pub(crate) struct Plan {
     damage_budget: DamageBudget,
 }
 
-/// A fault of the plan.
 #[derive(Clone, Debug)]
 pub(crate) struct PlannedFault {
     /// The fault, as a scenario file would describe it.
@@ -164,108 +161,44 @@ impl Plan {
         if survey.imitates_servers {
             imitate_clients(&mut generated.faults, time_until_calm(scenario), seed);
         }
-        let random_changes = std::mem::take(&mut generated.changes);
-        let mut plan = Self::new(system, node_count, budget, generated, seed);
-        plan.add_changes(scenario, [members.changes, random_changes].concat());
-        if let Some(start) = system.wall_clock_start() {
-            for (_, clock) in &mut plan.clocks {
-                clock.change(TrueTime::ZERO, ClockChange::Step(start.0.saturating_sub(EPOCH.0)));
-            }
-        }
-        plan.spared_kinds = system.description().node_kinds.to_vec();
-        plan.services = NodeKind::services(&plan.spared_kinds);
-        plan.spared_kinds.retain(|kind| !kind.spared_from.is_empty());
+        let mut faults = join_faults(system, generated.faults, seed);
+        add_changes(&mut faults, scenario, [members.changes, generated.changes].concat());
+        let length = generated.calm_at.unwrap_or_else(|| time_until_calm(scenario));
+        let calm_at = TrueTime::ZERO.after(length);
         let is_damaging = |planned: &PlannedFault| {
-            planned.begins_before(plan.calm_at)
+            planned.begins_before(calm_at)
                 && planned.fault.chaos_kind().is_some_and(ChaosKind::damages_data)
         };
-        if plan.faults.iter().any(is_damaging) {
-            plan.min_members = (2 * damaged_copies + 1 + founders - fewest).min(founders);
+        let mut min_members = 1;
+        if faults.iter().any(is_damaging) {
+            min_members = (2 * damaged_copies + 1 + founders - fewest).min(founders);
         }
-        plan
-    }
-
-    /// Adds changes of members. The ids of the listed ones follow those of the listed faults, whatever the seed.
-    fn add_changes(&mut self, scenario: &Scenario, changes: Vec<MemberChange>) {
-        let listed_ids = scenario.faults.len()..scenario.fault_count();
-        let ids = listed_ids.clone().chain(self.faults.len() + listed_ids.len()..);
-        for (change, id) in changes.into_iter().zip(ids) {
-            let id = change.dice.unwrap_or_else(|| to_u32(id));
-            let fault = Fault { at: change.at, ..FaultKind::Change(change).into() };
-            self.faults.push(PlannedFault::new(fault, id));
-        }
-    }
-
-    /// Joins the listed faults and the random ones, and chooses the clocks.
-    fn new(
-        system: &dyn ConfiguredSystem,
-        node_count: u8,
-        damage_budget: DamageBudget,
-        generated: RandomFaults,
-        seed: u64,
-    ) -> Self {
-        let RandomFaults {
-            faults: random_faults,
-            options,
-            mut untolerated_kinds,
-            calm_at,
-            calm_waits_up_to,
-            focus,
-            changes: _,
-        } = generated;
-        let scenario = system.scenario();
-        let mut occurrences = repetitions::occurrences(system, seed);
-        let mut faults = Vec::new();
-        for (index, listed) in scenario.faults.iter().enumerate() {
-            faults.push(match occurrences.first.remove(&index) {
-                // The seed has chosen its time and its node, so it need not have an effect.
-                Some((Spread::Each, first)) => {
-                    PlannedFault { file_index: None, ..PlannedFault::from_file(index, first) }
-                }
-                Some((Spread::InTurn, first)) => PlannedFault::from_file(index, first),
-                None => PlannedFault::from_file(index, listed.clone()),
-            });
-        }
-        let limits = scenario.chaos.as_ref().map(|chaos| chaos.limits);
-        // Ids continue after those of the listed faults and changes.
-        for (mut fault, id) in random_faults.into_iter().zip(to_u32(scenario.fault_count())..) {
-            let is_damage = fault.chaos_kind().is_some_and(damages_records);
-            fault.limits = if is_damage { limits } else { None };
-            // A fault to which others refer has its id already.
-            let id = fault.dice.take().unwrap_or(id);
-            faults.push(PlannedFault::new(*fault, id));
-        }
-        let next_id = to_u32(faults.len() - scenario.faults.len() + scenario.fault_count());
-        for (fault, id) in occurrences.later.into_iter().zip(next_id..) {
-            faults.push(PlannedFault { is_listed: true, ..PlannedFault::new(*fault, id) });
-        }
+        let mut untolerated_kinds = generated.untolerated_kinds;
         untolerated_kinds.extend(&scenario.beyond);
         untolerated_kinds.sort_unstable();
         untolerated_kinds.dedup();
-        let clocks = NodeId::first(node_count)
-            .map(|node| random_clock(&scenario.clocks, node, seed))
-            .collect();
         let mut network = scenario.network.clone();
-        if calm_at.is_some() {
+        if generated.calm_at.is_some() {
             // Random message loss would be a change, so it is off while faults must hold still.
             network.loss = Ratio::default();
             network.duplicate = Ratio::default();
         }
-        let random_choices = options;
+        let kinds = system.description().node_kinds;
+        let listed_wait = scenario.calm.waits_up_to.map(|time| time.0);
         Self {
             faults,
             starts_at: None,
-            calm_at: TrueTime::ZERO.after(calm_at.unwrap_or_else(|| time_until_calm(scenario))),
-            calm_waits_up_to: scenario.calm.waits_up_to.map(|time| time.0).or(calm_waits_up_to),
-            focus,
-            clocks,
+            calm_at,
+            calm_waits_up_to: listed_wait.or(generated.calm_waits_up_to),
+            focus: generated.focus,
+            clocks: NodeId::first(node_count).map(|it| random_clock(system, it, seed)).collect(),
             network,
-            random_choices,
+            random_choices: generated.options,
             untolerated_kinds,
-            min_members: 1,
-            services: NodeSet::EMPTY,
-            spared_kinds: Vec::new(),
-            damage_budget,
+            min_members,
+            services: NodeKind::services(kinds),
+            spared_kinds: kinds.iter().filter(|it| !it.spared_from.is_empty()).cloned().collect(),
+            damage_budget: budget,
         }
     }
 
@@ -325,7 +258,7 @@ impl Plan {
     ///
     /// Some systems store their settings on the disk. If a disk is replaced and the settings of a node change in the
     /// same run, the system may forget which settings were in force, and claims nothing.
-    pub(super) fn is_claimed(&self, system: &dyn ConfiguredSystem, property: &Property) -> bool {
+    fn is_claimed(&self, system: &dyn ConfiguredSystem, property: &Property) -> bool {
         let kinds = &self.untolerated_kinds;
         let settings_change =
             system.scenario().node_settings.iter().any(|settings| settings.from.0 > Span::ZERO);
@@ -412,6 +345,48 @@ impl PlannedFault {
     }
 }
 
+/// Returns the listed faults, then the random ones, and then the repetitions of the listed ones.
+fn join_faults(system: &dyn ConfiguredSystem, random: FaultList, seed: u64) -> Vec<PlannedFault> {
+    let scenario = system.scenario();
+    let mut occurrences = repetitions::occurrences(system, seed);
+    let mut faults = Vec::new();
+    for (index, listed) in scenario.faults.iter().enumerate() {
+        faults.push(match occurrences.first.remove(&index) {
+            // The seed has chosen its time and its node, so it need not have an effect.
+            Some((Spread::Each, first)) => {
+                PlannedFault { file_index: None, ..PlannedFault::from_file(index, first) }
+            }
+            Some((Spread::InTurn, first)) => PlannedFault::from_file(index, first),
+            None => PlannedFault::from_file(index, listed.clone()),
+        });
+    }
+    let limits = scenario.chaos.as_ref().map(|chaos| chaos.limits);
+    // Ids continue after those of the listed faults and changes.
+    for (mut fault, id) in random.into_iter().zip(to_u32(scenario.fault_count())..) {
+        let is_damage = fault.chaos_kind().is_some_and(damages_records);
+        fault.limits = if is_damage { limits } else { None };
+        // A fault to which others refer has its id already.
+        let id = fault.dice.take().unwrap_or(id);
+        faults.push(PlannedFault::new(*fault, id));
+    }
+    let next_id = to_u32(faults.len() - scenario.faults.len() + scenario.fault_count());
+    for (fault, id) in occurrences.later.into_iter().zip(next_id..) {
+        faults.push(PlannedFault { is_listed: true, ..PlannedFault::new(*fault, id) });
+    }
+    faults
+}
+
+/// Adds changes of members. The ids of the listed ones follow those of the listed faults, whatever the seed.
+fn add_changes(faults: &mut Vec<PlannedFault>, scenario: &Scenario, changes: Vec<MemberChange>) {
+    let listed_ids = scenario.faults.len()..scenario.fault_count();
+    let ids = listed_ids.clone().chain(faults.len() + listed_ids.len()..);
+    for (change, id) in changes.into_iter().zip(ids) {
+        let id = change.dice.unwrap_or_else(|| to_u32(id));
+        let fault = Fault { at: change.at, ..FaultKind::Change(change).into() };
+        faults.push(PlannedFault::new(fault, id));
+    }
+}
+
 /// Returns `None` for a scenario without random faults.
 fn sweep_of(system: &dyn ConfiguredSystem) -> Option<Sweep> {
     let scenario = system.scenario();
@@ -479,12 +454,16 @@ pub fn time_until_calm(scenario: &Scenario) -> Span {
 }
 
 /// Returns the initial clock rate of a node, in parts per million, and its clocks.
-fn random_clock(clocks: &Clocks, node: NodeId, seed: u64) -> (i32, Clock) {
+fn random_clock(system: &dyn ConfiguredSystem, node: NodeId, seed: u64) -> (i32, Clock) {
+    let clocks = &system.scenario().clocks;
     let mut rng = SeededRng::new(seed, RandomSource::Clock(node));
     let ppm = random_rate(clocks.rate_ppm, &mut rng);
     let mut clock = Clock::new(ppm, random_clock_reading(&mut rng));
     let offset = random_within(clocks.wall_offset.0.as_nanos(), &mut rng);
     clock.change(TrueTime::ZERO, ClockChange::Step(offset));
+    if let Some(start) = system.wall_clock_start() {
+        clock.change(TrueTime::ZERO, ClockChange::Step(start.0.saturating_sub(EPOCH.0)));
+    }
     (ppm, clock)
 }
 

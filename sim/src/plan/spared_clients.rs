@@ -43,6 +43,6 @@ fn narrow(target: &mut Target, servers: NodeSet, rng: &mut SeededRng) -> bool {
         | Target::Any { .. }
         | Target::Asked(..) => return true,
     };
-    *target = Target::Nodes(nodes.iter().map(|node| node.0).collect());
+    *target = nodes.into();
     !nodes.is_empty()
 }

@@ -57,6 +57,13 @@ pub(crate) enum ProgramEvent {
     },
 }
 
+impl Moment {
+    /// Returns an event that is assumed to occur, although no trial has seen it.
+    pub(super) const fn assumed(event: ProgramEvent, nodes: NodeSet, mean_gap: Span) -> Self {
+        Self { event, nodes, is_on_each_node: false, mean_gap, needs_restart: false }
+    }
+}
+
 impl Survey {
     pub(crate) const EMPTY: &Self = &Self {
         failover_time: None,
@@ -83,19 +90,14 @@ impl Survey {
 
 /// Returns the kinds of events that a trial sees in most replicated servers.
 pub(crate) fn usual_moments(nodes: NodeSet, role: &'static str, length: Span) -> Vec<Moment> {
-    let moment = |event, mean_gap, is_on_each_node| Moment {
-        event,
-        nodes,
-        is_on_each_node,
-        mean_gap,
-        needs_restart: false,
-    };
+    let of_requests =
+        |event| Moment { is_on_each_node: true, ..Moment::assumed(event, nodes, REQUEST_GAP) };
     let election_gap = length.mul_div_floor(1, 4);
     vec![
-        moment(ProgramEvent::File { seam: SYNC_SEAM, pattern: None }, REQUEST_GAP, true),
-        moment(ProgramEvent::File { seam: WRITE_SEAM, pattern: None }, REQUEST_GAP, true),
-        moment(ProgramEvent::Data { receivers: "all" }, REQUEST_GAP, true),
-        moment(ProgramEvent::Role { name: role, begins: true }, election_gap, false),
-        moment(ProgramEvent::Role { name: role, begins: false }, election_gap, false),
+        of_requests(ProgramEvent::File { seam: SYNC_SEAM, pattern: None }),
+        of_requests(ProgramEvent::File { seam: WRITE_SEAM, pattern: None }),
+        of_requests(ProgramEvent::Data { receivers: "all" }),
+        Moment::assumed(ProgramEvent::Role { name: role, begins: true }, nodes, election_gap),
+        Moment::assumed(ProgramEvent::Role { name: role, begins: false }, nodes, election_gap),
     ]
 }

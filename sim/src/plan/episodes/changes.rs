@@ -1,7 +1,7 @@
 //! Episodes with changes of members. Their faults name nodes by roles, because the members are not known in advance.
 
 use super::kinds::{SYNCED, UNSYNCED, WRITTEN};
-use super::script::{Script, reached_by, when};
+use super::script::{Script, holder_of, one_way, reached_by, when};
 use super::{add_background, random_longest_time};
 use crate::cluster::rng::SeededRng;
 use crate::plan::FaultList;
@@ -9,14 +9,12 @@ use crate::plan::cluster_info::ClusterInfo;
 use crate::plan::fault_generator::FaultGenerator;
 use crate::plan::kind_options::is_left_to_episodes;
 use crate::scenario::{
-    Chaos, ChaosLimits, DiskErrors, DiskOperation, Fault, FaultKind, MemberChange, Members,
-    Partition, Ratio, Target,
+    ChaosLimits, DiskErrors, DiskOperation, Fault, FaultKind, MemberChange, Members, Ratio, Target,
 };
 use interregnum_core::Span;
 
 /// Returns the random changes of one run, and the faults that aim at them.
 pub(in crate::plan) fn random_changes(
-    chaos: &Chaos,
     cluster: &ClusterInfo<'_>,
     mut rng: SeededRng,
 ) -> (Vec<MemberChange>, FaultList) {
@@ -48,17 +46,15 @@ pub(in crate::plan) fn random_changes(
     }
     if script.percent(50) {
         for change in &changes {
-            add_failing_hardware(&mut script, chaos, change.at.0);
+            add_failing_hardware(&mut script, change.at.0);
         }
     }
     (changes, script.faults)
 }
 
 /// Disks and clocks fail during a change, and the nodes that restart in it cannot read some of their records.
-fn add_failing_hardware(script: &mut Script<'_>, chaos: &Chaos, change_at: Span) {
+fn add_failing_hardware(script: &mut Script<'_>, change_at: Span) {
     let cluster = script.cluster;
-    let mut chaos = chaos.clone();
-    chaos.limits = ChaosLimits::Tolerated;
     script.now = change_at;
     if script.percent(50) {
         let ratio = Ratio::ppm(100_000 * script.up_to(4));
@@ -68,7 +64,8 @@ fn add_failing_hardware(script: &mut Script<'_>, chaos: &Chaos, change_at: Span)
     }
     for &kind in cluster.kinds.iter().filter(|kind| !is_left_to_episodes(**kind)) {
         if script.percent(20) {
-            let mut generator = FaultGenerator::new(kind, &chaos, cluster, script.rng.word());
+            let seed = script.rng.word();
+            let mut generator = FaultGenerator::new(kind, ChaosLimits::Tolerated, cluster, seed);
             let at = change_at + script.brief();
             let length = script.any_time();
             script.faults.extend(generator.random_fault(at, length));
@@ -91,21 +88,17 @@ pub(in crate::plan) fn random_change(script: &mut Script<'_>) -> MemberChange {
     change
 }
 
-fn any(word: &str) -> Target {
-    Target::Any { word: word.to_owned(), other_than: None }
-}
-
 /// Returns a node with the system's first role, or any member if it has none.
 fn leader(script: &Script<'_>) -> Target {
-    script.cluster.roles.first().map_or(Target::Random(1), |role| any(role))
+    script.cluster.roles.first().map_or(Target::Random(1), |role| holder_of(role))
 }
 
 /// Returns a node that a change concerns.
 fn participant(script: &mut Script<'_>) -> Target {
     match script.up_to(5) {
         1 => leader(script),
-        2 | 3 => any(Members::ADDED),
-        4 => any(Members::REMOVED),
+        2 | 3 => holder_of(Members::ADDED),
+        4 => holder_of(Members::REMOVED),
         _ => Target::Random(1),
     }
 }
@@ -158,14 +151,12 @@ fn missed(script: &mut Script<'_>) -> MemberChange {
 fn competing(script: &mut Script<'_>) -> MemberChange {
     let away = script.long().max(script.long());
     let rejoined = script.longest;
-    let side = Target::Together(vec![leader(script), any(Members::ADDED)]);
+    let side = Target::Together(vec![leader(script), holder_of(Members::ADDED)]);
     let voter = Target::from(script.node());
     let random = Some(script.cluster.member_count);
     let deaf = |to: &Target, heard: Target| {
         let target = Box::new(Target::Together(vec![to.clone(), heard]));
-        let from = Some(Target::OtherThan { target, random });
-        let partition = Partition { from, to: Some(to.clone()), ..Partition::default() };
-        Fault::from(FaultKind::Partition(partition))
+        one_way(Target::OtherThan { target, random }, to.clone())
     };
     script.add(Fault::isolate(side.clone()), away);
     script.add(deaf(&side, voter.clone()), away + rejoined);

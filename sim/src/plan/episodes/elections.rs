@@ -5,14 +5,9 @@
 
 use super::files::failing_disk;
 use super::kinds::{SYNCED, UNSYNCED};
-use super::script::{Script, only, when, when_at};
-use crate::plan::episodes::script::AtSeam;
+use super::script::{AtSeam, Script, holder_of, only, when, when_at};
 use crate::scenario::{ChaosKind, Fault, SeamTrigger, Target};
 use interregnum_core::Span;
-
-pub(super) fn holder_of(role: &str) -> Target {
-    Target::Any { word: role.to_owned(), other_than: None }
-}
 
 /// Returns a fault that cuts the links between `nodes` and `peers`, and no others.
 fn cut(nodes: Target, peers: Target) -> Fault {

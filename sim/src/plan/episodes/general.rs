@@ -1,7 +1,6 @@
 //! Episodes that aim at no particular bug. Each draws many independent choices, and so reaches schedules that the other episodes lack.
 
-use super::script::{Script, of_class, one_way, only, when_at};
-use crate::plan::episodes::script::AtSeam;
+use super::script::{AtSeam, Script, one_way, only, when_at};
 use crate::scenario::{Fault, LinkKind, SeamTrigger, Target};
 
 /// The most cuts of single links in one episode.
@@ -10,14 +9,19 @@ const MAX_CUTS: u32 = 16;
 /// The most nodes that fail in turn. A role then goes round five nodes, and returns to the first.
 const MAX_TURNS: u32 = 6;
 
+/// Returns a fault that stops or isolates a leader, or `node` if the system has no roles.
+fn loss_of_leader(script: &mut Script<'_>, node: u8) -> Fault {
+    let leader = script.leader_or(node);
+    if script.percent(50) { script.stop(leader) } else { Fault::isolate(leader) }
+}
+
 /// Each direction of each link fails and returns on its own, often during an election.
 pub(super) fn flickering_links(script: &mut Script<'_>) {
     let start = script.now;
     let length = script.election() + script.long();
     if script.percent(60) {
         let node = script.node();
-        let leader = script.leader_or(node);
-        let loss = if script.percent(50) { script.stop(leader) } else { Fault::isolate(leader) };
+        let loss = loss_of_leader(script, node);
         let away = script.rng.between(length.mul_div_floor(1, 4), length);
         script.add(loss, away);
     }
@@ -95,16 +99,14 @@ pub(super) fn late_messages(script: &mut Script<'_>) {
     let class = script.rng.choose(&script.cluster.message_classes).copied();
     let hold = match class {
         _ if has_notices => only(hold, Some(LinkKind::Parts), None),
-        Some(class) if script.percent(60) => of_class(hold, class, None),
+        Some(class) if script.percent(60) => hold.of_class(class),
         _ => only(hold, Some(LinkKind::Nodes), None),
     };
     script.add(hold, window);
     script.wait(window);
     if moves_role {
         for _ in 0..2 {
-            let leader = script.leader_or(node);
-            let loss =
-                if script.percent(50) { script.stop(leader) } else { Fault::isolate(leader) };
+            let loss = loss_of_leader(script, node);
             script.add(loss, term);
             script.wait(term);
         }

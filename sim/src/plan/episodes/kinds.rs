@@ -1,6 +1,6 @@
 //! The kinds of episodes. Each adds its faults to the script, and waits until they have had their effect.
 
-use super::script::{AtSeam, Script, one_way, only, when, when_at};
+use super::script::{AtSeam, Script, holder_of, one_way, only, when, when_at};
 use crate::scenario::{
     ChaosKind, Fault, FaultKind, LinkKind, Partition, PartitionShape, START_SEAM, SYNC_SEAM,
     Target, WRITE_SEAM,
@@ -120,11 +120,11 @@ pub(super) fn restarts(script: &mut Script<'_>) {
     }
     if script.percent(70) {
         let spread = if script.percent(75) { gap } else { script.long().times(2) };
-        let hold = script.hold(node.into(), Span::ZERO, spread);
-        script.add(
-            if part.is_some() { only(hold, Some(LinkKind::Parts), None) } else { hold },
-            length,
-        );
+        let mut hold = script.hold(node.into(), Span::ZERO, spread);
+        if part.is_some() {
+            hold = only(hold, Some(LinkKind::Parts), None);
+        }
+        script.add(hold, length);
     }
     if script.percent(40) {
         let [half, _] = script.halves(node);
@@ -202,8 +202,7 @@ pub(super) fn deposed_leader(script: &mut Script<'_>) {
     if role.is_some() && !script.percent(75) {
         role = None;
     }
-    let leader =
-        role.map_or(node.into(), |role| Target::Any { word: (*role).to_owned(), other_than: None });
+    let leader = role.map_or(node.into(), |role| holder_of(role));
     match script.up_to(4) {
         1 => script.add(Fault::clog(leader.clone()), away),
         2 => script.add(Fault::isolate(leader.clone()), away.times(2) + after),

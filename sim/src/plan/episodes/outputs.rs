@@ -38,20 +38,16 @@ pub(super) fn lost_writes(script: &mut Script<'_>) {
     script.add(Fault::crash(script.others(node)), lead);
     script.wait(term);
     script.add_old_replies(node, term.times(4));
-    let slow = [Fault::isolate(second.clone()), Fault::slow_disk(node.into(), unsynced.times(2))];
-    for fault in slow {
-        script.add(fault, unsynced);
-    }
+    script.add(Fault::isolate(second.clone()), unsynced);
+    script.add(Fault::slow_disk(node.into(), unsynced.times(2)), unsynced);
     script.wait(unsynced);
     let stop = script.power_loss(node.into());
     let nth = 1 + script.up_to(2);
     script.add_brief(stop);
     script.add(Fault::crash(first), term.times(2));
     script.add(Fault::crash(second.clone()), lead);
-    script.add(
-        when_at(node, one_way(node.into(), second), WRITTEN, nth, term.times(2)),
-        term.times(2),
-    );
+    let cut = when_at(node, one_way(node.into(), second), WRITTEN, nth, term.times(2));
+    script.add(cut, term.times(2));
     script.wait(term.times(2));
     script.add(Fault::isolate(node.into()), term);
     script.wait(term);

@@ -1,7 +1,6 @@
 //! The times that suit real programs, and the rests of their threads.
 
-use super::elections::holder_of;
-use super::script::Script;
+use super::script::{Script, holder_of};
 use crate::cluster::rng::SeededRng;
 use crate::plan::FaultList;
 use crate::plan::cluster_info::ClusterInfo;

@@ -135,7 +135,7 @@ impl Script<'_> {
     /// Returns the holder of a random role, or `node` if the system has no roles.
     pub(in crate::plan) fn leader_or(&mut self, node: u8) -> Target {
         match self.rng.choose(&self.cluster.roles) {
-            Some(role) => Target::Any { word: (*role).to_owned(), other_than: None },
+            Some(role) => holder_of(role),
             None => node.into(),
         }
     }
@@ -145,7 +145,7 @@ impl Script<'_> {
     }
 
     pub(in crate::plan) fn programs(&self) -> Target {
-        Target::Nodes(self.cluster.servers.iter().map(|node| node.0).collect())
+        self.cluster.servers.into()
     }
 
     /// Returns a node with a real program. There must be one.
@@ -177,15 +177,12 @@ impl Script<'_> {
 
     /// Adds a fault that begins now, unless its kind is not allowed or the cluster is too small for its targets.
     pub(in crate::plan) fn add(&mut self, fault: Fault, length: Span) {
-        if self.allows(&fault) && self.now < self.cluster.chaos_length {
+        let is_empty = |target: &Target| matches!(target, Target::Nodes(nodes) if nodes.is_empty());
+        let lacks_nodes = fault.targets().into_iter().chain(fault.reached_by()).any(is_empty);
+        let is_possible = self.cluster.allows_fault(&fault) && !lacks_nodes;
+        if is_possible && self.now < self.cluster.chaos_length {
             self.faults.push(Box::new(fault.at(self.now).lasting(length)));
         }
-    }
-
-    pub(in crate::plan) fn allows(&self, fault: &Fault) -> bool {
-        let is_empty = |target: &Target| matches!(target, Target::Nodes(nodes) if nodes.is_empty());
-        self.cluster.allows_fault(fault)
-            && !fault.targets().into_iter().chain(fault.reached_by()).any(is_empty)
     }
 
     /// Adds a fault that is over in a moment, and returns its length.
@@ -259,6 +256,11 @@ impl Script<'_> {
     }
 }
 
+/// Returns the target for any node that has this role when the fault begins.
+pub(in crate::plan) fn holder_of(role: &str) -> Target {
+    Target::Any { word: role.to_owned(), other_than: None }
+}
+
 pub(in crate::plan) fn random_delay(min: Span, spread: Span) -> Delay {
     Delay { min: Duration(min), mean: Duration(min + spread), max: None }
 }
@@ -295,23 +297,19 @@ pub(in crate::plan) fn reached_by(mut fault: Fault, processes: Target) -> Fault 
 }
 
 /// Limits a fault of messages to one kind of links, or to those with some peers.
-pub(in crate::plan) fn only(fault: Fault, links: Option<LinkKind>, peer: Option<Target>) -> Fault {
-    filtered(fault, Some(MessageFilter { peer, class: None, links }))
-}
-
-pub(in crate::plan) fn of_class(fault: Fault, class: &str, peer: Option<Target>) -> Fault {
-    filtered(fault, Some(MessageFilter { peer, class: Some(class.to_owned()), links: None }))
+pub(in crate::plan) fn only(
+    mut fault: Fault,
+    links: Option<LinkKind>,
+    peer: Option<Target>,
+) -> Fault {
+    if let Some(filter) = fault.kind.message_filter_mut() {
+        *filter = Some(MessageFilter { peer, class: None, links });
+    }
+    fault
 }
 
 /// Cuts the links in one direction.
 pub(in crate::plan) fn one_way(from: Target, to: Target) -> Fault {
     let partition = Partition { from: Some(from), to: Some(to), ..Partition::default() };
     FaultKind::Partition(partition).into()
-}
-
-fn filtered(mut fault: Fault, only: Option<MessageFilter>) -> Fault {
-    if let Some(filter) = fault.kind.message_filter_mut() {
-        *filter = only;
-    }
-    fault
 }

@@ -1,10 +1,9 @@
 //! The special kinds of faults, and the faults of other services than the store. Also the episode for the users of a service.
 
-use super::script::{Script, when, when_at};
+use super::script::{AtSeam, Script, when, when_at};
 use crate::cluster::rng::SeededRng;
 use crate::plan::FaultList;
 use crate::plan::cluster_info::ClusterInfo;
-use crate::plan::episodes::script::AtSeam;
 use crate::scenario::{ChaosKind, Fault, FaultFamily, SeamTrigger, SocketFault, Target};
 use interregnum_core::Span;
 
@@ -51,9 +50,8 @@ pub(in crate::plan) fn random_faults(cluster: &ClusterInfo<'_>, rng: SeededRng) 
     }
     for &kind in &cluster.requested_kinds {
         if kind == ChaosKind::UnknownName {
-            script.faults.push(Box::new(
-                Fault::special(kind, Target::All, 100).lasting(cluster.chaos_length),
-            ));
+            let fault = Fault::special(kind, Target::All, 100);
+            script.faults.push(Box::new(fault.lasting(cluster.chaos_length)));
         }
         if kind.family() == FaultFamily::Replies {
             add_kept_replies(&mut script, kind);

@@ -4,14 +4,10 @@
 //! servers have, or a request without a reply. So each fault waits for the next election, and a deposed leader often stays
 //! away until its successor is deposed, too. Two successive majorities then share only one server.
 
-use super::elections::holder_of;
-use super::script::{
-    reached_by, {Script, one_way, only, when},
-};
+use super::script::{AtSeam, Script, holder_of, one_way, only, reached_by, when};
 use crate::cluster::rng::SeededRng;
 use crate::plan::FaultList;
 use crate::plan::cluster_info::ClusterInfo;
-use crate::plan::episodes::script::AtSeam;
 use crate::scenario::{ChaosKind, Fault, SeamTarget, SeamTrigger, Target};
 use interregnum_core::Span;
 
@@ -250,9 +246,7 @@ mod tests {
     use super::*;
     use crate::cluster::rng::RandomSource;
     use crate::plan::episodes::tests::cluster;
-    use crate::plan::survey::Survey;
-    use crate::plan::survey::usual_moments;
-    use crate::scenario::ChaosKind;
+    use crate::plan::survey::{Survey, usual_moments};
     use crate::system::NodeKind;
     use interregnum_core::NodeSet;
 

@@ -41,48 +41,33 @@ enum OtherFaults {
     End,
 }
 
-/// What the choice of a period depends on.
-pub(super) struct Periods<'p> {
-    pub(super) system: &'p dyn ConfiguredSystem,
-    pub(super) cluster: &'p ClusterInfo<'p>,
-    pub(super) seed: u64,
-    /// False if the run changes its members or exceeds the limits. Its faults must then stay.
-    pub(super) may_end_faults: bool,
-}
-
-impl Periods<'_> {
-    /// Returns the periods of this seed in their order. Most seeds have none.
-    pub(super) fn choose(&self) -> Vec<Period> {
-        let Self { system, cluster, seed, .. } = *self;
-        let mut rng = SeededRng::new(seed, RandomSource::Stretch);
-        let mut period = None;
-        if cluster.may_be_slow {
-            period =
-                self.keep_some(slowness::random(system, cluster, seed), odds::SLOWNESS, &mut rng);
-        }
-        let mut quiet = None;
-        if cluster.has_periods && self.may_end_faults {
-            let end = period
-                .as_ref()
-                .map_or(cluster.chaos_length, |it| it.end_of_faults(cluster.chaos_length));
-            quiet = quiet::random(system, cluster, end, &mut rng);
-            quiet = match period {
-                Some(_) => quiet.filter(|_| rng.chance(odds::QUIET_AFTER_PERIOD)),
-                None => self.keep_some(quiet, odds::QUIET, &mut rng),
-            };
-        }
-        period.into_iter().chain(quiet).collect()
+/// Returns the periods of this seed in their order. Most seeds have none.
+///
+/// `may_end_faults` is false if the run changes its members or exceeds the limits. Its faults must then stay.
+pub(super) fn choose(
+    system: &dyn ConfiguredSystem,
+    cluster: &ClusterInfo<'_>,
+    seed: u64,
+    may_end_faults: bool,
+) -> Vec<Period> {
+    let mut rng = SeededRng::new(seed, RandomSource::Stretch);
+    let usual = cluster.chaos_length;
+    let share = |odds, it: &Period| share_of_runs(odds, usual, it.end_of_faults(usual) - usual);
+    let mut period = None;
+    if cluster.may_be_slow {
+        period = slowness::random(system, cluster, seed);
+        period = period.filter(|it| rng.chance(share(odds::SLOWNESS, it)));
     }
-
-    fn keep_some(
-        &self,
-        period: Option<Period>,
-        odds: PeriodOdds,
-        rng: &mut SeededRng,
-    ) -> Option<Period> {
-        let usual = self.cluster.chaos_length;
-        period.filter(|it| rng.chance(share_of_runs(odds, usual, it.end_of_faults(usual) - usual)))
+    let mut quiet = None;
+    if cluster.has_periods && may_end_faults {
+        let end = period.as_ref().map_or(usual, |it| it.end_of_faults(usual));
+        quiet = quiet::random(system, cluster, end, &mut rng);
+        quiet = match period {
+            Some(_) => quiet.filter(|_| rng.chance(odds::QUIET_AFTER_PERIOD)),
+            None => quiet.filter(|it| rng.chance(share(odds::QUIET, it))),
+        };
     }
+    period.into_iter().chain(quiet).collect()
 }
 
 impl Period {

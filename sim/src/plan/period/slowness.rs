@@ -113,16 +113,15 @@ impl Period {
                 self.details += ", and a process that hangs";
             }
             2 if cluster.allows(ChaosKind::Crash) && cluster.allows(ChaosKind::Partition) => {
-                let node = Target::Node { node: random_node(cluster, rng), part: None };
+                let node = Target::from(random_node(cluster, rng));
                 let flap = if rng.chance(HALF) { Fault::crash(node) } else { Fault::isolate(node) };
                 let count = 8 + rng.word() % 40;
                 let interval = rest.mul_div_floor(1, count);
                 let downtime =
                     rng.log_uniform(interval.mul_div_ceil(1, 50), interval.mul_div_ceil(1, 2));
                 for number in 0..count {
-                    self.faults.push(Box::new(
-                        flap.clone().at(at + interval.times(number)).lasting(downtime),
-                    ));
+                    let fault = flap.clone().at(at + interval.times(number));
+                    self.faults.push(Box::new(fault.lasting(downtime)));
                 }
                 self.details += ", and a node that flaps";
             }
@@ -154,8 +153,7 @@ fn random_target(cluster: &ClusterInfo<'_>, rng: &mut SeededRng) -> Target {
     }
     let count = rng.index(cluster.node_count.into()).unwrap_or(0) + 1;
     let all = NodeSet::first(cluster.node_count);
-    let nodes = random_nodes(all, u32::try_from(count).unwrap_or(1), rng);
-    Target::Nodes(nodes.iter().map(|node| node.0).collect())
+    random_nodes(all, u32::try_from(count).unwrap_or(1), rng).into()
 }
 
 impl Strengths {

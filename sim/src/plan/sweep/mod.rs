@@ -8,11 +8,12 @@
 
 mod sickness;
 
-use super::FaultList;
+use super::chaos::RandomFaults;
 use super::cluster_info::ClusterInfo;
 use super::episodes::changes::random_change;
-use super::episodes::script::Script;
-use super::focus::SingleFault;
+use super::episodes::script::{Script, holder_of};
+use super::focus::{Focus, SingleFault};
+use super::time_until_calm;
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::scenario::{Fault, MemberChange, Members, Ratio, Target};
 use crate::system::configured::ConfiguredSystem;
@@ -42,20 +43,6 @@ type Cell = (Sickness, Place);
 /// All single lasting faults of a scenario.
 pub(super) struct Sweep {
     cells: Vec<Cell>,
-}
-
-/// The faults that a seed gets from the sweep.
-pub(super) struct SweptRun {
-    /// `None` for a pair.
-    pub(super) single: Option<SingleFault>,
-    /// The lasting faults in words.
-    pub(super) description: String,
-    pub(super) faults: FaultList,
-    pub(super) changes: Vec<MemberChange>,
-    /// The time at which the calm phase begins if the cluster works well beside the faults.
-    pub(super) calm_at: Span,
-    /// The time by which that phase may wait otherwise.
-    pub(super) longest_wait: Span,
 }
 
 impl Sweep {
@@ -106,13 +93,14 @@ impl Sweep {
     /// First, one node is away for a while. So the messages with which nodes catch up are in use, and some fault has an effect.
     pub(super) fn run_of(
         &self,
-        seed: u64,
+        system: &dyn ConfiguredSystem,
         cluster: &ClusterInfo<'_>,
-        limit: Span,
-    ) -> Option<SweptRun> {
+        seed: u64,
+    ) -> Option<RandomFaults> {
         let mut rng = SeededRng::new(seed, RandomSource::Sickness);
         let cells = self.cells_of(seed, &mut rng);
         let first = *cells.first()?;
+        let limit = system.calm_bound();
         let longest = limit.max(cluster.round_trip);
         let mut script = Script { cluster, rng, longest, now: Span::ZERO, faults: Vec::new() };
         let step = cluster.chaos_length.mul_div_ceil(1, 8);
@@ -144,13 +132,21 @@ impl Sweep {
         let is_long = script.rng.chance(Ratio::ppm(share.as_nanos().min(500_000) as u32));
         let time = if is_long { whole_time.max(step.times(2)) } else { step.times(2) };
         let may_wait = cells.iter().all(|(_, place)| *place != Place::All);
+        let mut calm_at = script.now + time;
+        let scenario = system.scenario();
+        let is_timed = scenario.fault_count() > 0 || !scenario.node_settings.is_empty();
+        if is_timed || scenario.duration.is_some() {
+            calm_at = calm_at.max(time_until_calm(scenario));
+        }
         let descriptions = Vec::from_iter(cells.iter().map(|cell| describe(*cell).to_string()));
-        Some(SweptRun {
-            single: (cells.len() == 1).then(|| describe(first)),
-            description: descriptions.join(", and "),
-            calm_at: script.now + time,
-            longest_wait: if may_wait { whole_time - time } else { Span::ZERO },
+        let single = Focus::Single { fault: describe(first), had_effect: false };
+        Some(RandomFaults {
             faults: script.faults,
+            options: vec![("lasting faults".to_owned(), descriptions.join(", and "))],
+            untolerated_kinds: Vec::new(),
+            calm_at: Some(calm_at),
+            calm_waits_up_to: (may_wait && whole_time > time).then_some(whole_time - time),
+            focus: Some(if cells.len() == 1 { single } else { Focus::Pair }),
             changes,
         })
     }
@@ -183,18 +179,15 @@ impl Place {
     fn target(self, sickness: Sickness, lagging: u8, script: &mut Script<'_>) -> Target {
         let part = if let Sickness::PartStops(_, part) = sickness { Some(part) } else { None };
         let cluster = script.cluster;
-        let holder = |word: String| Target::Any { word, other_than: None };
         match (self, part) {
-            (Self::Holder(role), Some(part)) => holder(format!("{role}/{part}")),
-            (Self::Holder(role), None) => holder(role.to_owned()),
+            (Self::Holder(role), Some(part)) => holder_of(&format!("{role}/{part}")),
+            (Self::Holder(role), None) => holder_of(role),
             (Self::Other, _) if sickness.is_of_disk() && cluster.has_shared_disks => {
                 let disks = Vec::from_iter(cluster.member_count..cluster.node_count);
                 script.rng.choose(&disks).copied().unwrap_or(0).into()
             }
             (Self::Other, _) => match cluster.roles.first() {
-                Some(role) => {
-                    Target::OtherThan { target: Box::new(holder((*role).to_owned())), random: None }
-                }
+                Some(role) => Target::OtherThan { target: Box::new(holder_of(role)), random: None },
                 None => script.node_other_than(lagging).into(),
             },
             (Self::Lagging, _) => Target::Node { node: lagging, part: part.map(str::to_owned) },

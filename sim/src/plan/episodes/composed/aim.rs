@@ -6,9 +6,7 @@
 use super::Composer;
 use super::fault_kinds::Impact;
 use crate::plan::cluster_info::ClusterInfo;
-use crate::plan::episodes::elections::holder_of;
-use crate::plan::episodes::script::AtSeam;
-use crate::plan::episodes::script::{reached_by, when};
+use crate::plan::episodes::script::{AtSeam, holder_of, reached_by, when};
 use crate::plan::survey::{Moment, ProgramEvent};
 use crate::scenario::{
     ChaosKind, CommandKind, Fault, SYNC_SEAM, SeamSide, SeamTarget, SeamTrigger, Target, WRITE_SEAM,
@@ -97,20 +95,15 @@ impl Aim {
 
 /// Returns the moments that the survey has seen, or else those that most servers have. Then come those of commands.
 pub(super) fn all_moments(cluster: &ClusterInfo<'_>, groups: &[NodeSet]) -> Vec<Moment> {
-    let usual = |event, nodes, mean_gap| Moment {
-        event,
-        nodes,
-        is_on_each_node: false,
-        mean_gap,
-        needs_restart: false,
-    };
     let mut moments = cluster.survey.moments.clone();
     if moments.is_empty() {
         for &nodes in groups {
             for seam in [SYNC_SEAM, WRITE_SEAM] {
-                moments.push(usual(ProgramEvent::File { seam, pattern: None }, nodes, USUAL_GAP));
+                let event = ProgramEvent::File { seam, pattern: None };
+                moments.push(Moment::assumed(event, nodes, USUAL_GAP));
             }
-            moments.push(usual(ProgramEvent::Data { receivers: "all" }, nodes, USUAL_GAP));
+            let event = ProgramEvent::Data { receivers: "all" };
+            moments.push(Moment::assumed(event, nodes, USUAL_GAP));
         }
     }
     let everywhere = NodeSet::first(cluster.node_count);
@@ -119,7 +112,8 @@ pub(super) fn all_moments(cluster: &ClusterInfo<'_>, groups: &[NodeSet]) -> Vec<
         if kind.is_driver() || kind == CommandKind::Anytime {
             let gap = cluster.chaos_length.mul_div_floor(cluster.commands.len() as u64, 32);
             for begins in [true, false] {
-                moments.push(usual(ProgramEvent::Command { name, begins }, everywhere, gap));
+                let event = ProgramEvent::Command { name, begins };
+                moments.push(Moment::assumed(event, everywhere, gap));
             }
         }
     }

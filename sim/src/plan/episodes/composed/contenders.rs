@@ -5,9 +5,7 @@
 
 use super::Composer;
 use super::aim::target_of;
-use crate::plan::episodes::elections::holder_of;
-use crate::plan::episodes::script::AtSeam;
-use crate::plan::episodes::script::{reached_by, when};
+use crate::plan::episodes::script::{AtSeam, holder_of, reached_by, when};
 use crate::plan::spread::Spread;
 use crate::plan::survey::ProgramEvent;
 use crate::scenario::{ChaosKind, Fault, SeamTrigger, Target};
@@ -93,11 +91,8 @@ impl Composer<'_> {
             }
             for moment in self.moments.iter().filter(|moment| moment.nodes == kind.nodes) {
                 if let ProgramEvent::Role { name, .. } = moment.event {
-                    return Some(Contenders {
-                        kind: kind.name,
-                        nodes: kind.nodes,
-                        role: Some(name),
-                    });
+                    let role = Some(name);
+                    return Some(Contenders { kind: kind.name, nodes: kind.nodes, role });
                 }
             }
         }
@@ -108,10 +103,8 @@ impl Composer<'_> {
     /// the leader has gone.
     fn keep_candidate_away(&mut self, kind: &str, role: &str) {
         let length = self.script.cluster.chaos_length;
-        let candidate = Target::Any {
-            word: kind.to_owned(),
-            other_than: Some(Box::new(Target::Named(role.to_owned()))),
-        };
+        let other_than = Some(Box::new(role.into()));
+        let candidate = Target::Any { word: kind.to_owned(), other_than };
         let fault = if self.script.percent(70) {
             Fault::isolate(candidate)
         } else {

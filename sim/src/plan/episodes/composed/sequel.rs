@@ -4,8 +4,7 @@
 use super::aim::{Aim, Victim, target_of};
 use super::fault_kinds::{Impact, Length};
 use super::{AimedFault, Composer};
-use crate::plan::episodes::script::AtSeam;
-use crate::plan::episodes::script::when;
+use crate::plan::episodes::script::{AtSeam, when};
 use crate::plan::survey::{Moment, ProgramEvent};
 use crate::scenario::{ChaosKind, SeamSide, SeamTrigger, Target};
 use interregnum_core::Span;
@@ -67,13 +66,8 @@ impl Composer<'_> {
 
     /// Each of the next holders is hit just after it has won. It leaves a term with entries that few others have.
     fn hit_successors(&mut self, first: &AimedFault, name: &'static str) -> Option<Span> {
-        let mut aim = Aim::at(Moment {
-            event: ProgramEvent::Role { name, begins: true },
-            nodes: first.aim.candidates,
-            is_on_each_node: false,
-            mean_gap: self.failover_time(),
-            needs_restart: false,
-        });
+        let event = ProgramEvent::Role { name, begins: true };
+        let mut aim = Aim::at(Moment::assumed(event, first.aim.candidates, self.failover_time()));
         let kind = self.random_kind_with(&aim, Impact::deposes, false)?;
         let count = self.script.up_to(3);
         for nth in 1..=count {

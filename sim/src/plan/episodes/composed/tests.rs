@@ -100,9 +100,7 @@ fn each_further_kind_occurs_in_most_runs() {
         cluster.requested_kinds = vec![SignalTerm];
         let runs = runs(&cluster, SEEDS);
         for kind in [SignalTerm, ClockRate, DeadDisk] {
-            let is_of_kind = |fault: &Fault| fault.is(kind);
-            let with_kind =
-                runs.iter().filter(|(faults, _)| faults.iter().any(|it| is_of_kind(it)));
+            let with_kind = runs.iter().filter(|(faults, _)| faults.iter().any(|it| it.is(kind)));
             let count = with_kind.count() as u64;
             assert!(count > SEEDS * percent / 100, "{kind:?}: {count}");
         }
