@@ -17,10 +17,9 @@ use crate::outcome::verdict::{Judgement, Verdict, judge};
 use crate::outcome::{Observed, Outcome};
 use crate::registry::{AnySystem, PreparedScenario, remove_impossible_faults};
 use crate::run::latency::Outage;
-use crate::scenario::{Bound, CalmPhase, for_one_node};
 use crate::scenario::{
-    Chaos, ChaosKind, ChaosLimits, ChaosSettings, Expectation, ExpectedResult, Fault, Mistake,
-    Scenario, Seed,
+    Bound, CalmPhase, Chaos, ChaosKind, ChaosLimits, ChaosSettings, Expectation, ExpectedResult,
+    Fault, Mistake, Scenario, Seed, for_one_node,
 };
 use crate::system::{Recommendation, RunTotals, TimingFigure, Tuning};
 use interregnum_core::{NodeId, Span};
@@ -34,12 +33,6 @@ pub struct ComparedSystem<'r> {
     pub scenario: Scenario,
 }
 
-impl std::fmt::Debug for ComparedSystem<'_> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("ComparedSystem").field("scenario", &self.scenario).finish_non_exhaustive()
-    }
-}
-
 /// A comparison of several systems.
 pub struct Comparison<'r> {
     entries: Vec<ComparedSystem<'r>>,
@@ -49,12 +42,6 @@ pub struct Comparison<'r> {
     pub kinds: Vec<ChaosKind>,
     /// The kinds that the first scenario asks for but that another system does not survive.
     pub left_out: Vec<ChaosKind>,
-}
-
-impl std::fmt::Debug for Comparison<'_> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Comparison").field("entries", &self.entries).finish_non_exhaustive()
-    }
 }
 
 /// An entry that cannot take part, with the mistakes in its scenario.
@@ -255,11 +242,8 @@ impl<'r> Comparison<'r> {
         let mut smallest_figure = None;
         for (number, (entry, measured)) in self.entries.iter().zip(measurements).enumerate() {
             let conditions = if self.fault_source.is_some() { first } else { &entry.scenario };
-            let prepared = prepare(
-                entry,
-                number,
-                &with_conditions_of(conditions, &entry.scenario, Vec::new()),
-            )?;
+            let scenario = with_conditions_of(conditions, &entry.scenario, Vec::new());
+            let prepared = prepare(entry, number, &scenario)?;
             let Tuning { figures, optimum } = prepared.tuning(measured.run_totals());
             let first_figure = figures.first().and_then(|figure| figure.measured);
             if first_figure.is_some()
@@ -461,34 +445,25 @@ impl Measurements {
 /// left out.
 fn fault_times(outcome: &Outcome) -> Vec<(u64, u64, String)> {
     let mut faults: Vec<(&Highlight, u64)> = Vec::new();
-    for highlight in
-        outcome.highlights.iter().take_while(|highlight| highlight.kind != HighlightKind::Calm)
-    {
+    for highlight in &outcome.highlights {
         match highlight.kind {
-            HighlightKind::FaultBegan => {
-                faults.push((highlight, outcome.virtual_ns));
-            }
+            HighlightKind::Calm => break,
+            HighlightKind::FaultBegan => faults.push((highlight, outcome.virtual_ns)),
             HighlightKind::FaultEnded => {
-                let mut latest = faults.iter_mut().rev();
-                if let Some((_, ended_at)) =
-                    latest.find(|(began, _)| began.fault == highlight.fault)
+                if let Some((_, end)) = faults.iter_mut().rfind(|it| it.0.fault == highlight.fault)
                 {
-                    *ended_at = highlight.at_ns;
+                    *end = highlight.at_ns;
                 }
             }
             _ => {}
         }
     }
-    faults
-        .into_iter()
-        .map(|(began, ended_at)| (began.at_ns, ended_at, began.what.clone()))
-        .collect()
+    faults.into_iter().map(|(began, end)| (began.at_ns, end, began.what.clone())).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::Highlight;
     use crate::outcome::undeployable_outcome;
 
     #[test]

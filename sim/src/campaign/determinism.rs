@@ -19,7 +19,7 @@ use interregnum_core::{Fingerprint, NodeId};
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::sync::mpsc::{Receiver, sync_channel};
 
 /// The largest number of repeated comparisons. A cause outside the run need not have an effect each time.
 const MAX_ATTEMPTS: usize = 4;
@@ -85,11 +85,8 @@ fn repeatability_violation(
     let mut failure = Failure::new(&REPEATABLE, description);
     failure.evidence = evidence;
     failure.nodes = line.and_then(TraceLine::node).map(NodeId).into_iter().collect();
-    Violation::new(
-        failure,
-        TrueTime(line.map_or(0, |line| line.at_ns)),
-        line.map_or(0, |line| line.event),
-    )
+    let (at_ns, event) = line.map_or((0, 0), |line| (line.at_ns, line.event));
+    Violation::new(failure, TrueTime(at_ns), event)
 }
 
 /// Returns the violation if the repeated runs did not differ.
@@ -118,25 +115,25 @@ fn compare_traces(
     let (sender, receiver) = sync_channel(MAX_LINES_AHEAD);
     let difference = std::thread::scope(|scope| {
         let shared_monitor = &shared_monitor;
-        let fingerprint = Fingerprint(0);
         scope.spawn(move || {
-            let mut sending =
-                SendingRecorder { sender, fingerprint, output: None, has_receiver: true };
-            let _ = repeat_run(prepared, seed, &mut sending, shared_monitor);
+            repeat_with(prepared, seed, shared_monitor, &mut |line| sender.send(line).is_ok());
         });
-        let mut comparing = ComparingRecorder {
+        let mut comparison = Comparison {
             first_run: receiver,
-            fingerprint,
-            output: None,
             last_inputs: BTreeMap::new(),
             difference: None,
-            shared_monitor,
+            is_over: &is_over,
         };
-        let _ = repeat_run(prepared, seed, &mut comparing, shared_monitor);
-        comparing.finish()
+        repeat_with(prepared, seed, shared_monitor, &mut |line| comparison.compare(line));
+        // If the other run has more lines, the runs differ.
+        if !shared_monitor.is_cancelled()
+            && let Ok(line) = comparison.first_run.recv()
+        {
+            comparison.record_difference([None, Some(line)]);
+        }
+        comparison.difference
     });
-    let difference = difference?;
-    if monitor.is_cancelled() { None } else { Some(difference) }
+    difference.filter(|_| !monitor.is_cancelled())
 }
 
 /// Ends both runs as soon as a difference is found.
@@ -149,11 +146,8 @@ impl Monitor for EndOnDifference<'_> {
     fn is_cancelled(&self) -> bool {
         self.is_over.load(Ordering::Relaxed) || self.monitor.is_cancelled()
     }
-
-    fn finished(&self, _: &Outcome) {}
 }
 
-/// A line of the trace.
 struct Line {
     text: TraceLine,
     /// The fingerprint of the run up to this line.
@@ -162,18 +156,29 @@ struct Line {
     output: Option<String>,
 }
 
-/// The recorder of the first run, which sends its lines to the second.
-struct SendingRecorder {
-    sender: SyncSender<Line>,
-    fingerprint: Fingerprint,
-    output: Option<String>,
-    has_receiver: bool,
+/// Makes the run, and passes its lines to `handle` for as long as that returns true.
+fn repeat_with(
+    prepared: &dyn PreparedScenario,
+    seed: u64,
+    monitor: &dyn Monitor,
+    handle: &mut (dyn FnMut(Line) -> bool + Send),
+) {
+    let mut recorder =
+        LineRecorder { handle, fingerprint: Fingerprint(0), output: None, goes_on: true };
+    let _ = repeat_run(prepared, seed, &mut recorder, monitor);
 }
 
-impl Recorder for SendingRecorder {
+struct LineRecorder<'h> {
+    handle: &'h mut (dyn FnMut(Line) -> bool + Send),
+    fingerprint: Fingerprint,
+    output: Option<String>,
+    goes_on: bool,
+}
+
+impl Recorder for LineRecorder<'_> {
     fn wants(&mut self, _: u64, _: TrueTime, fingerprint: Fingerprint) -> bool {
         self.fingerprint = fingerprint;
-        self.has_receiver
+        self.goes_on
     }
 
     fn take_output(&mut self, output: &dyn Debug) {
@@ -182,34 +187,22 @@ impl Recorder for SendingRecorder {
 
     fn take(&mut self, text: TraceLine) {
         let line = Line { text, fingerprint: self.fingerprint, output: self.output.take() };
-        self.has_receiver = self.sender.send(line).is_ok();
+        self.goes_on = (self.handle)(line);
     }
 }
 
-/// The recorder of the second run, which compares the lines.
-struct ComparingRecorder<'a> {
-    /// The lines of the first run.
+/// Compares the lines of the second run with those of the first.
+struct Comparison<'a> {
     first_run: Receiver<Line>,
-    fingerprint: Fingerprint,
-    output: Option<String>,
     /// The last input of each process, in both runs the same.
     last_inputs: BTreeMap<String, TraceLine>,
     difference: Option<Difference>,
-    shared_monitor: &'a EndOnDifference<'a>,
+    is_over: &'a AtomicBool,
 }
 
-impl Recorder for ComparingRecorder<'_> {
-    fn wants(&mut self, _: u64, _: TrueTime, fingerprint: Fingerprint) -> bool {
-        self.fingerprint = fingerprint;
-        self.difference.is_none()
-    }
-
-    fn take_output(&mut self, output: &dyn Debug) {
-        self.output = Some(full_text(output));
-    }
-
-    fn take(&mut self, text: TraceLine) {
-        let line = Line { text, fingerprint: self.fingerprint, output: self.output.take() };
+impl Comparison<'_> {
+    /// Returns true if the runs are still equal.
+    fn compare(&mut self, line: Line) -> bool {
         match self.first_run.recv() {
             Ok(other) if other.fingerprint == line.fingerprint => {
                 if INPUTS.contains(&&*line.text.kind)
@@ -220,10 +213,9 @@ impl Recorder for ComparingRecorder<'_> {
             }
             other => self.record_difference([Some(line), other.ok()]),
         }
+        self.difference.is_none()
     }
-}
 
-impl ComparingRecorder<'_> {
     /// Stores the difference and ends both runs. `lines` are the next line of each run, which differ.
     ///
     /// Only one of the lines may belong to the process that acted differently. For example, node 1 sends a message in
@@ -246,18 +238,7 @@ impl ComparingRecorder<'_> {
             decisive_line.as_ref().and_then(|line| self.last_inputs.get(line.process.as_ref()?));
         let last_input = if acted_differently { last_input.cloned() } else { None };
         self.difference = Some(Difference { decisive_line, last_input, lines, excerpts });
-        self.shared_monitor.is_over.store(true, Ordering::Relaxed);
-    }
-
-    /// Handles the end of this run and returns the difference. If the other run has more lines, the runs differ.
-    fn finish(mut self) -> Option<Difference> {
-        if self.difference.is_none()
-            && !self.shared_monitor.is_cancelled()
-            && let Ok(line) = self.first_run.recv()
-        {
-            self.record_difference([None, Some(line)]);
-        }
-        self.difference
+        self.is_over.store(true, Ordering::Relaxed);
     }
 }
 

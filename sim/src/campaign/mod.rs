@@ -343,11 +343,7 @@ fn run_and_repeat(
 ///
 /// # Errors
 /// Fails if the simulator panicked. The error names the seed.
-pub fn run_once(
-    prepared: &dyn PreparedScenario,
-    seed: u64,
-    monitor: &dyn Monitor,
-) -> Result<Option<Outcome>, SimulatorFailure> {
+pub fn run_once(prepared: &dyn PreparedScenario, seed: u64, monitor: &dyn Monitor) -> RunResult {
     let result = catch_unwind(AssertUnwindSafe(|| prepared.run_until(seed, monitor)));
     result.map(Result::ok).map_err(|panic| SimulatorFailure { seed, what: describe_panic(&*panic) })
 }
@@ -400,11 +396,10 @@ mod tests {
         let expected: Vec<u64> = (0..200).map(|n| (u64::MAX - 1).wrapping_add(n)).collect();
         for threads in [1, 3] {
             let mut seen = Vec::new();
-            let ended =
-                campaign(&fake, 200).run(&pool(threads), &CountingMonitor::default(), |outcome| {
-                    seen.push(outcome.seed);
-                    ControlFlow::Continue(())
-                });
+            let ended = campaign(&fake, 200).run(&pool(threads), &NoMonitor, |outcome| {
+                seen.push(outcome.seed);
+                ControlFlow::Continue(())
+            });
             assert_eq!(ended, Ok(CampaignEnd { runs: 200, interrupted: false }));
             assert_eq!(seen, expected);
         }
@@ -421,11 +416,9 @@ mod tests {
         });
         let ended = ended.unwrap();
         assert!(ended.interrupted && ended.runs == seen && (5..=8).contains(&seen), "{ended:?}");
-        let few = campaign(&fake, 100)
-            .run(&pool(2), &CountingMonitor::default(), |_| ControlFlow::Break(()));
+        let few = campaign(&fake, 100).run(&pool(2), &NoMonitor, |_| ControlFlow::Break(()));
         assert_eq!(few, Ok(CampaignEnd { runs: 1, interrupted: true }));
-        let none =
-            campaign(&fake, 0).run(&pool(1), &CountingMonitor::default(), |_| unreachable!());
+        let none = campaign(&fake, 0).run(&pool(1), &NoMonitor, |_| unreachable!());
         assert_eq!(none, Ok(CampaignEnd { runs: 0, interrupted: false }));
     }
 
@@ -475,7 +468,7 @@ mod tests {
         let campaign = Campaign { verify, ..campaign(fake, 40) };
         let mut number = 0;
         let mut run_numbers = Vec::new();
-        let ended = campaign.run(&pool(2), &CountingMonitor::default(), |outcome| {
+        let ended = campaign.run(&pool(2), &NoMonitor, |outcome| {
             if let Some(violation) = outcome.violation {
                 assert_eq!(violation.invariant, "repeatable");
                 run_numbers.push(number);
@@ -536,7 +529,7 @@ mod tests {
         let panics =
             FakeScenario(|seed| if seed == 0 { panic!("oh no") } else { empty_outcome(seed) });
         let mut seen = 0;
-        let result = campaign(&panics, 9).run(&pool(2), &CountingMonitor::default(), |_| {
+        let result = campaign(&panics, 9).run(&pool(2), &NoMonitor, |_| {
             seen += 1;
             ControlFlow::Continue(())
         });

@@ -42,19 +42,17 @@ impl<M: Machine> EachClientServed<M> {
         awaits_service: fn(&M::Call, View<'_, M>) -> bool,
         are_clients_nodes: bool,
     ) -> Self {
-        let clients = LiteMap::new_vec();
-        let called = NodeSet::EMPTY;
         Self {
             property,
             limit,
             awaits_service,
             are_clients_nodes,
-            called,
+            called: NodeSet::EMPTY,
             healed: None,
             served_at: None,
             others_served_since: TrueTime::ZERO,
             has_noted: false,
-            clients,
+            clients: LiteMap::new_vec(),
         }
     }
 

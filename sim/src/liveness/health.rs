@@ -4,7 +4,7 @@
 //! until a message or a sync that it has delayed is over. What a supervisor of the system does is no change. In a system that
 //! recovers fully, an exit is none either, unless a fault has hit a disk of the node.
 
-use super::disturbances::{Disturbances, InjectedFault, Place, Unsteady};
+use super::disturbances::{Disturbances, Place, Unsteady};
 use super::excuse::Excuse;
 use super::healthy_core::{RequiredNodes, healthy_core};
 use crate::check::View;
@@ -41,7 +41,8 @@ pub(super) struct Health<'r, M: Machine> {
     exited: NodeSet,
     /// The end of the last delay that a fault has caused. The next change lasts until then.
     late_until: TrueTime,
-    changed_at: TrueTime,
+    /// The time of the last change anywhere. The end of a delay may lie in the future.
+    pub(super) changed_at: TrueTime,
     /// True if enough nodes can serve since `quorum_changed_at`. `None` if this was not yet computed.
     pub(super) has_quorum: Option<bool>,
     searched_at: TrueTime,
@@ -72,16 +73,6 @@ impl<'r, M: Machine> Health<'r, M> {
             quorum_changed_at: TrueTime::ZERO,
             calm: None,
         }
-    }
-
-    /// Returns the time of the last change anywhere. The end of a delay may lie in the future.
-    pub(super) const fn changed_at(&self) -> TrueTime {
-        self.changed_at
-    }
-
-    /// Records a fault just before the event of its beginning.
-    pub(super) fn add_fault(&mut self, fault: &InjectedFault<'_>, now: TrueTime) {
-        self.faults.add_fault(fault, now);
     }
 
     /// Handles an event that may change nodes, links, clocks or disks. Nothing disturbs the healed nodes of the calm phase.

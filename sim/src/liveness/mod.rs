@@ -188,7 +188,7 @@ impl<'r, M: Machine> Liveness<'r, M> {
     pub(crate) fn add_fault(&mut self, fault: &InjectedFault<'_>, now: TrueTime) {
         self.measure_updates(now);
         self.slow_faults.on_begin(fault);
-        self.health.add_fault(fault, now);
+        self.health.faults.add_fault(fault, now);
     }
 
     /// Handles an event that may change nodes, links, clocks or disks.
@@ -352,7 +352,7 @@ impl<'r, M: Machine> Liveness<'r, M> {
     /// Returns true if enough nodes can serve under constant faults, and nothing has changed for `quiet_time`. By default, that
     /// is the bound of the guarantee.
     pub(crate) fn is_stable(&mut self, view: View<'_, M>, quiet_time: Span) -> bool {
-        view.now().since(self.health.changed_at()) > quiet_time
+        view.now().since(self.health.changed_at) > quiet_time
             && self.is_before_calm()
             && self.slow_faults.is_empty()
             && self.health.faults.are_constant()

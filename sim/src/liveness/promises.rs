@@ -3,8 +3,7 @@
 use super::Liveness;
 use super::excuse::Excuse;
 use super::stopwatch::{Ruling, Stopwatch, Terms};
-use crate::check::promise::Excuses;
-use crate::check::promise::{Core, Demand, Lapse, Promise};
+use crate::check::promise::{Core, Demand, Excuses, Lapse, Promise};
 use crate::check::{ExcusedWait, Failure, Property, PropertyCounts, Remark, Report, View};
 use crate::cluster::clock::TrueTime;
 use interregnum_core::{Machine, Span};
@@ -103,7 +102,7 @@ impl<M: Machine> Liveness<'_, M> {
         let now = view.now();
         let index = self.promises.iter().position(|(known, _)| known.is_same(&promise));
         let index = index.unwrap_or_else(|| {
-            self.promises.push((promise.clone(), Stopwatch::new(self.health.changed_at())));
+            self.promises.push((promise.clone(), Stopwatch::new(self.health.changed_at)));
             self.promises.len() - 1
         });
         let mut terms = self.terms(promise.limit, promise.excuses, None, view);

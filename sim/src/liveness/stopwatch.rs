@@ -260,7 +260,7 @@ impl Stopwatch {
     }
 
     fn steady_since<M: Machine>(&self, terms: Terms, health: &Health<'_, M>) -> TrueTime {
-        if terms.is_strict { self.restart.0 } else { self.restart.0.max(health.changed_at()) }
+        if terms.is_strict { self.restart.0 } else { self.restart.0.max(health.changed_at) }
     }
 
     /// Returns the nodes that have been healthy for the limit, which counts from `since`.

@@ -7,7 +7,6 @@ use crate::check::progress::{JobChange, JobStep};
 use crate::cluster::clock::TrueTime;
 use interregnum_core::Span;
 
-/// The lengths of the steps of a job.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct StepLengths {
     pub(crate) count: u64,

@@ -41,6 +41,6 @@ pub(super) fn roles_of(lanes: &[&RoleLane], window: &Window, shortest_open: Span
         roles.on_idle(*at, window);
         roles.on_change(*at, name, *change, no_leases, window);
     }
-    roles.forget_causes();
+    roles.lacks_causes = true;
     roles
 }

@@ -2,7 +2,7 @@
 //! which double in length whenever the run outgrows them.
 
 use crate::cluster::clock::TrueTime;
-use crate::scenario::{Network, Scenario};
+use crate::scenario::Network;
 use interregnum_core::Span;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -13,7 +13,6 @@ pub const SHORTEST_OUTAGE: Span = Span::millis(100);
 
 /// The highest number of buckets.
 const MAX_BUCKETS: usize = 256;
-/// The initial length of a bucket.
 const INITIAL_BUCKET_NS: u64 = 1_000_000;
 
 /// The times that clients waited for answers in a run.
@@ -89,12 +88,6 @@ impl Latency {
 #[must_use]
 pub fn shortest_outage(network: &Network) -> Span {
     SHORTEST_OUTAGE.max(network.delay.mean.0.times(10))
-}
-
-/// Like [`shortest_outage`], but at least ten mean disk syncs.
-#[must_use]
-pub(crate) fn shortest_outage_in(scenario: &Scenario) -> Span {
-    shortest_outage(&scenario.network).max(scenario.disks.sync.mean.0.times(10))
 }
 
 /// A time in which clients waited and none was served.

@@ -2,8 +2,7 @@
 
 use super::readings::{Reading, RunMeasures};
 use super::table::{Definition, LONGEST_OUTAGE, MEDIAN_LATENCY, P99_LATENCY, Topic};
-use crate::scenario::Ratio;
-use crate::scenario::{Amount, Bound, Limit};
+use crate::scenario::{Amount, Bound, Limit, Ratio};
 use crate::system::MeasureUnit;
 use interregnum_core::Span;
 

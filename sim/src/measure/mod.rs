@@ -39,7 +39,7 @@ use interregnum_core::{CallId, Machine, Span};
 use job::Job;
 use latency::Latency;
 use readings::{Reading, RunMeasures};
-use roles::{Clocks, Roles};
+use roles::{Clocks, ProcessState, Roles};
 use std::collections::BTreeMap;
 use std::ops::Range;
 use waits::Waits;
@@ -204,22 +204,10 @@ impl Accumulator {
                 self.roles.on_stop(now, process, clocks, &self.window);
             }
             Event::Paused { process } => {
-                self.roles.set_state(
-                    now,
-                    process,
-                    roles::ProcessState::Paused,
-                    clocks,
-                    &self.window,
-                );
+                self.roles.set_state(now, process, ProcessState::Paused, clocks, &self.window);
             }
             Event::Resumed { process } => {
-                self.roles.set_state(
-                    now,
-                    process,
-                    roles::ProcessState::Running,
-                    clocks,
-                    &self.window,
-                );
+                self.roles.set_state(now, process, ProcessState::Running, clocks, &self.window);
             }
             _ => {}
         }

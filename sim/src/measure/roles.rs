@@ -38,7 +38,7 @@ pub(super) struct Roles {
     /// A shorter time without a leader is not marked as open at the end, unless a fault may have caused it.
     shortest_open: Span,
     /// True if the facts do not tell why a term has ended, so that failovers cannot be told from other changes.
-    lacks_causes: bool,
+    pub(super) lacks_causes: bool,
     keeps_logs: bool,
     /// False if no role has a winner. It saves a look at all roles after each result.
     has_winners: bool,
@@ -186,10 +186,6 @@ impl Roles {
             logs.extend(role.log.take().map(|log| (name.clone(), log)));
         }
         logs
-    }
-
-    pub(super) const fn forget_causes(&mut self) {
-        self.lacks_causes = true;
     }
 
     pub(super) fn is_empty(&self) -> bool {

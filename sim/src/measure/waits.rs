@@ -303,11 +303,8 @@ impl Waits {
         if self.has_calls_in_window {
             let outages = measures.outages_among(&self.whole_run.outages);
             let is_in_outage = outages.last().is_some_and(|it| it.until_ns() == measures.until_ns);
-            measures.read_outages(
-                &outages,
-                &self.unobserved,
-                is_in_outage || self.may_be_in_outage,
-            );
+            let is_open = is_in_outage || self.may_be_in_outage;
+            measures.read_outages(&outages, &self.unobserved, is_open);
             for (measure, percent) in [(&MEDIAN_LATENCY, 50), (&P99_LATENCY, 99)] {
                 if let Some(time) = self.latencies.percentile(percent) {
                     measures.set(Reading::new(measure, time.as_nanos()).open_if(is_in_outage));

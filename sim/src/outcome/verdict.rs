@@ -209,16 +209,9 @@ fn judge_observed(expect: &Expectation, outcome: &Outcome, judgement: &mut Judge
             judgement.doubt(doubt, why.clone());
         }
         (Observed::Panicked(_), ExpectedResult::Violated) if is_expected(PANIC.id) => {}
-        (Observed::Panicked(panic), _) => {
-            judgement.fail(format!("a machine panicked: {panic}"));
-        }
+        (Observed::Panicked(panic), _) => judgement.fail(format!("a machine panicked: {panic}")),
         (Observed::Held, ExpectedResult::Held) => {}
-        (
-            Observed::Held,
-            ExpectedResult::Violated
-            | ExpectedResult::Stalled
-            | ExpectedResult::InconsistentEvidence,
-        ) => {
+        (Observed::Held, _) => {
             let cause = match outcome.counts.get(DEVIATIONS) {
                 Some(0) => ": the planted bug never acted",
                 Some(_) => "; `audit` looks for a seed that shows the planted bug",
@@ -430,9 +423,7 @@ fn judge_limits(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgemen
         match limits::judge(limit, &measures) {
             LimitResult::Kept => {}
             LimitResult::Broken(reason) => judgement.fail(reason),
-            LimitResult::Open(reason) => {
-                doubt_open(scenario, limit, reason, judgement);
-            }
+            LimitResult::Open(reason) => doubt_open(scenario, limit, reason, judgement),
             LimitResult::Untested(reason) => {
                 let reason = format!("the limit on `{}` was not tested: {reason}", limit.name);
                 judgement.doubt(Doubt::Firm, reason);

@@ -1,8 +1,7 @@
 //! A system for tests. It has no cluster, and its outcomes are a function of the seed.
 
 use crate::check::{PlantedBug, Property, PropertyKind};
-use crate::outcome::undeployable_outcome;
-use crate::outcome::{Observed, Outcome};
+use crate::outcome::{Observed, Outcome, undeployable_outcome};
 use crate::record::trace::Recorder;
 use crate::registry::{AnySystem, PreparedScenario, Registry};
 use crate::scenario::{Mistake, Scenario, decode_settings};

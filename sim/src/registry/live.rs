@@ -14,7 +14,6 @@ use crate::system::staging::stage;
 use crate::system::{ClientAction, ClientContext, RunningWorkload, Setup, System, Workload};
 use interregnum_core::encoded::EncodedMachineConfig;
 use interregnum_core::{CallId, DiskPlace, LocalTime, Machine, ProcessId, Span};
-use std::fmt;
 use std::sync::Arc;
 
 pub use crate::run::rerun::{
@@ -65,12 +64,6 @@ pub struct RecordedRun<'r> {
     pub live: &'r dyn LiveScenario,
     /// The recordings of its processes.
     pub cluster: RecordedCluster<'r>,
-}
-
-impl fmt::Debug for RecordedRun<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("RecordedRun")
-    }
 }
 
 impl PreparedScenario for RecordedRun<'_> {

@@ -9,8 +9,7 @@ use crate::registry::system_scenario::{
 };
 use crate::registry::{AnySystem, PreparedScenario, limits, validation};
 use crate::run::programs::programs_of;
-use crate::scenario::scenario_hash;
-use crate::scenario::{Members, Mistake, Rate, Scenario, SeamTrigger};
+use crate::scenario::{Members, Mistake, Rate, Scenario, SeamTrigger, scenario_hash};
 use crate::system::classes::all_classes;
 use crate::system::configured::WithSetup;
 use crate::system::encoding::Encoding;

@@ -10,11 +10,10 @@ use crate::measure::readings::Reading;
 use crate::measure::table::{Definition, MEASURES};
 use crate::plan::single_nodes;
 use crate::registry::{AnySystem, Registry, common_counter_names, system_counter_names};
-use crate::scenario::{Amount, Bound, ChaosKind, FaultKind, Limit, Spread, spread_of};
 use crate::scenario::{
-    Chaos, ChaosLimits, ChaosSettings, CommandKind, ExpectedResult, Fault, Members, Mistake,
-    Repetition, Scenario, ScenarioChecker, SystemNames, Target, path_step, split_role_and_part,
-    suggest_name,
+    Amount, Bound, Chaos, ChaosKind, ChaosLimits, ChaosSettings, CommandKind, ExpectedResult,
+    Fault, FaultKind, Limit, Members, Mistake, Repetition, Scenario, ScenarioChecker, Spread,
+    SystemNames, Target, path_step, split_role_and_part, spread_of, suggest_name,
 };
 use crate::system::configured::ConfiguredSystem;
 use crate::system::{MeasureUnit, NodeKind, RunTotals};
@@ -60,13 +59,10 @@ pub(super) fn check_against_setup(system: &dyn ConfiguredSystem) -> Vec<Mistake>
     let mut mistakes = Vec::new();
     let scenario = system.scenario();
     let tolerated = system.tolerance().kinds;
-    if let Some(chaos) =
-        scenario.chaos.as_ref().filter(|chaos| chaos.limits == ChaosLimits::Tolerated)
+    if let Some(chaos @ Chaos { kinds: Some(kinds), .. }) = &scenario.chaos
+        && chaos.limits == ChaosLimits::Tolerated
         && chaos.special_kinds().is_empty()
-        && chaos
-            .kinds
-            .as_ref()
-            .is_some_and(|kinds| !kinds.iter().any(|kind| tolerated.contains(kind)))
+        && !kinds.iter().any(|kind| tolerated.contains(kind))
     {
         let message = format!(
             "`{}` claims to survive none of these kinds, so no fault would be chosen",

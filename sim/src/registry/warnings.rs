@@ -3,10 +3,9 @@
 use crate::measure::limits::is_on_measure;
 use crate::outcome::verdict::expects_broken_limit;
 use crate::plan::may_fail;
-use crate::scenario::{Bound, Limit};
 use crate::scenario::{
-    ChaosKind, ExpectedResult, GroupDelay, LinkKind, Mistake, Repetition, Scenario, Target,
-    path_step,
+    Bound, ChaosKind, ExpectedResult, GroupDelay, Limit, LinkKind, Mistake, Repetition, Scenario,
+    Target, path_step,
 };
 use crate::system::configured::ConfiguredSystem;
 use crate::system::profile::PROGRAMS_SYSTEM;
@@ -277,18 +276,12 @@ pub(super) fn idle_limits(scenario: &Scenario, lists_probes: bool) -> Vec<Mistak
 
 /// Warns about fields that a search, or the history that it found, does not use.
 pub(super) fn unsearched_fields(scenario: &Scenario) -> Vec<Mistake> {
+    let is_minimum_of_measure = |it: Limit<'_>| it.bound == Bound::AtLeast && is_on_measure(it);
     let fields = [
         ("faults", !scenario.faults.is_empty()),
         ("chaos", scenario.chaos.is_some()),
         ("expect.at_most", !scenario.expect.at_most.is_empty()),
-        (
-            "expect.at_least",
-            scenario
-                .expect
-                .limits()
-                .into_iter()
-                .any(|it| it.bound == Bound::AtLeast && is_on_measure(it)),
-        ),
+        ("expect.at_least", scenario.expect.limits().into_iter().any(is_minimum_of_measure)),
         ("expect.unserved", scenario.expect.unserved.is_some()),
         ("cluster.per_message", scenario.cluster.per_message.is_some()),
         ("network.bandwidth", scenario.network.has_bandwidth()),

@@ -12,13 +12,14 @@
 use super::Run;
 use super::conclude::tallies;
 use super::faults::FaultState;
-use super::faults::targets::{MergedLinks, ResolvedTarget, merge_directions};
+use super::faults::targets::{ResolvedTarget, merge_directions};
 use super::view::RunView;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::Event;
 use crate::cluster::rng::{RandomSource, SeededRng};
 use crate::cluster::{DelaySelector, Scheduler as _};
 use crate::plan::{PlannedFault, random_nodes};
+use crate::record::traced::Cut;
 use crate::run::timeline::ScheduledEvent;
 use crate::scenario::{CalmPhase, ChaosKind, Duration, FaultKind, Ratio};
 use crate::system::{NodeKind, SufficientSets, System};
@@ -210,17 +211,12 @@ impl RunView<'_> {
         let listed: Option<NodeSet> =
             listed.as_ref().map(|nodes| nodes.iter().copied().map(NodeId).collect());
         let had_faults = self.had_faults();
-        let choose =
-            |candidates: SufficientSets, listed: Option<NodeSet>, rng: &mut SeededRng| match listed
-            {
-                None if !had_faults => candidates.among,
-                listed => choose_with_unready(
-                    candidates,
-                    self.cluster.unready_nodes(self.now),
-                    listed,
-                    rng,
-                ),
-            };
+        let choose = |candidates: SufficientSets, listed: Option<NodeSet>, rng: &mut SeededRng| {
+            if listed.is_none() && !had_faults {
+                return candidates.among;
+            }
+            choose_with_unready(candidates, self.cluster.unready_nodes(self.now), listed, rng)
+        };
         let sets = self.healable_sets();
         let has_kinds = !self.system.description().node_kinds.is_empty();
         let allows_hub = sets.iter().all(|candidates| candidates.hub);
@@ -374,16 +370,16 @@ fn describe_lost_messages(cut_links: &[(NodeSet, NodeSet)]) -> String {
     let side = |nodes: NodeSet| {
         if nodes.len() == 1 { list_in_words(nodes, "") } else { nodes.to_string() }
     };
-    let describe = |links: MergedLinks| match links {
-        MergedLinks::Among(nodes) if nodes.len() == 2 => {
-            format!("between {}", list_in_words(nodes, "and"))
-        }
-        MergedLinks::Among(nodes) => format!("among {}", list_in_words(nodes, "and")),
-        MergedLinks::Between(some, others) => {
-            format!("between {} and {}", side(some), side(others))
-        }
-        MergedLinks::OneWay { from, to } => {
+    let describe = |cut: Cut| {
+        let (from, to) = (cut.from.nodes, cut.to.nodes);
+        if !cut.is_two_way {
             format!("from {} to {}", list_in_words(from, "or"), list_in_words(to, "or"))
+        } else if from != to {
+            format!("between {} and {}", side(from), side(to))
+        } else if from.len() == 2 {
+            format!("between {}", list_in_words(from, "and"))
+        } else {
+            format!("among {}", list_in_words(from, "and"))
         }
     };
     let descriptions: Vec<_> = merge_directions(cut_links).into_iter().map(describe).collect();
@@ -444,11 +440,8 @@ fn choose_with_unready(
         return choose_nodes(candidates, listed, rng);
     }
     if ready.len() < candidates.at_least {
-        return choose_nodes(
-            SufficientSets { at_least: candidates.among.len(), ..candidates },
-            listed,
-            rng,
-        );
+        let all = SufficientSets { at_least: candidates.among.len(), ..candidates };
+        return choose_nodes(all, listed, rng);
     }
     let chosen = choose_nodes(SufficientSets { among: ready, ..candidates }, listed, rng);
     let random = if rng.chance(Ratio::ppm(500_000)) { unready } else { NodeSet::EMPTY };

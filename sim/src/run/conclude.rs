@@ -3,9 +3,7 @@
 use super::Run;
 use super::calm_phase::CalmObstacle;
 use super::faults::FaultState;
-use super::faults::fault_report::FaultReport;
 use super::faults::ineffective_faults::IN_BREAK;
-use super::faults::targets::ResolvedTarget;
 use super::known_failures::{KnownFailures, describe_known};
 use super::observers::Observations;
 use super::queue_watch::{QueueWatch, traffic_table};
@@ -26,8 +24,7 @@ use crate::outcome::verdict::{broken_limit, expects_broken_limit};
 use crate::outcome::{Caveat, Focus, Observed, Outcome, PropertyOutcome, Violation};
 use crate::outcome::{RowSubject, TimeLineRow, Untested};
 use crate::plan::{SWEPT_FAULT, unusable_kinds};
-use crate::record::traced::TracedFault;
-use crate::scenario::{ChaosKind, ExpectedResult, Members, RarePaths, join_mistakes, suggest_name};
+use crate::scenario::{ExpectedResult, Members, RarePaths, join_mistakes, suggest_name};
 use crate::system::{EndOfClaims, RunTotals, System};
 use interregnum_core::{Machine, Span};
 use std::collections::BTreeMap;
@@ -91,11 +88,8 @@ impl<S: System> Run<'_, S> {
             add_count(&mut outcome.counts, Outcome::SCRIPT_GAVE_UP, 1);
         }
         for (pattern, is_matched) in known_failures {
-            add_count(
-                &mut outcome.counts,
-                &format!("{}{pattern}", Outcome::KNOWN_FAILURE),
-                is_matched.into(),
-            );
+            let name = format!("{}{pattern}", Outcome::KNOWN_FAILURE);
+            add_count(&mut outcome.counts, &name, is_matched.into());
         }
         if let Some(known) = known
             && let Some(property) =
@@ -147,17 +141,13 @@ impl RunView<'_> {
         // A known failure has made the run inconclusive.
         let failure =
             seen.failure.take().filter(|_| !matches!(observed, Observed::Inconclusive(_)));
-        let describe = |affected: &_| self.describe(affected);
-        let report = self.fault_report(&describe);
         let violation =
-            failure.map(|(failure, at)| self.violation(&report, failure, at, seen.failure_event));
+            failure.map(|(failure, at)| self.violation(failure, at, seen.failure_event));
         let now = self.now;
         let counts = self.all_counts(&observed, &mut seen);
-        let faults = report.counts();
-        let scripted = report.listed_faults();
-        let (idle_faults, mut caveats) = report.without_effect(now);
-        caveats.splice(0..0, self.caveats(&report, &properties, &seen));
-        caveats.extend(self.untested_parts(&report, &observed, &counts));
+        let (idle_faults, mut caveats) = self.idle_faults();
+        caveats.splice(0..0, self.caveats(&properties, &seen));
+        caveats.extend(self.untested_parts(&observed, &counts));
         caveats.extend(caveats_of_checks(&seen, &observed));
         let leader_lane = seen.highlights.leader_lane();
         let time_line = seen.highlights.take_summary(now);
@@ -174,8 +164,8 @@ impl RunView<'_> {
             virtual_ns: now.0,
             events: seen.delivered_count,
             properties,
-            faults,
-            scripted,
+            faults: self.fault_counts(),
+            scripted: self.listed_faults(),
             unread_settings: self.cluster.unread_settings(),
             idle_faults,
             counts,
@@ -261,39 +251,22 @@ impl RunView<'_> {
         Some(focus)
     }
 
-    fn begun_faults(&self) -> Vec<TracedFault> {
-        self.fault_report(&|affected| self.describe(affected)).begun(self)
-    }
-
-    fn fault_report<'r>(
-        &'r self,
-        describe: &'r dyn Fn(&ResolvedTarget) -> String,
-    ) -> FaultReport<'r> {
-        FaultReport {
-            plan: self.plan,
-            fault_states: self.fault_states,
-            effects: self.fault_effects,
-            affected_records: self.affected_records,
-            describe,
-        }
-    }
-
     /// Describes a failure with the faults of its time.
-    fn violation(
-        &self,
-        report: &FaultReport<'_>,
-        failure: Failure,
-        at: TrueTime,
-        event: u64,
-    ) -> Violation {
+    fn violation(&self, failure: Failure, at: TrueTime, event: u64) -> Violation {
         let fault_states = fault_states_at(self.fault_states, at);
-        let report = FaultReport { fault_states: &fault_states, ..*report };
-        let faults = report.faults_near(at);
+        let then = RunView { fault_states: &fault_states, ..*self };
+        let faults = then.faults_near(at);
         let broken =
-            self.broken_clock(&report, &failure).or_else(|| self.unworkable_settings(&failure));
+            then.broken_clock(failure.property).or_else(|| self.unworkable_settings(&failure));
         let id = failure.property.id;
         let shows_planted = self.system.planted_bug().is_some_and(|bug| bug.is_caught_by(id));
         Violation { faults, broken, shows_planted, ..Violation::new(failure, at, event) }
+    }
+
+    /// Describes the settings that cannot work under the scenario's conditions, if the run made no progress.
+    fn unworkable_settings(&self, failure: &Failure) -> Option<String> {
+        let settings = self.system.unworkable_settings();
+        (failure.is_liveness_failure() && !settings.is_empty()).then(|| join_mistakes(&settings))
     }
 
     /// Returns the counts of the observers, the clients and the planted bug of the host, by name.
@@ -328,12 +301,7 @@ impl RunView<'_> {
     }
 
     /// Returns a caveat each if no random fault, the planted bug or a listed change had no effect, in a run that could pass.
-    fn untested_parts(
-        &self,
-        report: &FaultReport<'_>,
-        observed: &Observed,
-        counts: &BTreeMap<String, u64>,
-    ) -> Vec<Caveat> {
+    fn untested_parts(&self, observed: &Observed, counts: &BTreeMap<String, u64>) -> Vec<Caveat> {
         let scenario = self.scenario;
         let has_break = self.fault_states.iter().any(|state| state.fell_into_break);
         let random_faults = if has_break {
@@ -348,7 +316,7 @@ impl RunView<'_> {
             return Vec::new();
         }
         let mut caveats = Vec::new();
-        if scenario.chaos.is_some() && !report.has_random_effect(scenario) {
+        if scenario.chaos.is_some() && !self.has_random_effect() {
             caveats.push(random_faults);
         }
         if counts.get(DEVIATIONS) == Some(&0) {
@@ -374,12 +342,7 @@ impl RunView<'_> {
     }
 
     /// Returns the reasons why the findings of this run cover less than usual.
-    fn caveats(
-        &self,
-        report: &FaultReport<'_>,
-        results: &[PropertyOutcome],
-        seen: &Observations,
-    ) -> Vec<Caveat> {
+    fn caveats(&self, results: &[PropertyOutcome], seen: &Observations) -> Vec<Caveat> {
         let claims_ended = seen.claims_ended.map(|(at, EndOfClaims { why, kinds })| Caveat {
             kinds: kinds.to_vec(),
             at_ns: at.0,
@@ -400,7 +363,7 @@ impl RunView<'_> {
             what: format!("{reason}: so the calm phase required no service"),
             ends_claims: false,
             untested: None,
-            kinds: report.listed_damage(),
+            kinds: self.listed_damage(),
         });
         let waived_failures = seen.waived_failures.iter().map(|(property, at)| Caveat {
             at_ns: at.0,
@@ -431,21 +394,6 @@ impl RunView<'_> {
             "; the system claims none of the exercised invariants under such faults"
         };
         caveat
-    }
-
-    /// Describes a clock whose error exceeded what the system tolerates, if the failed property depends on clocks.
-    fn broken_clock(&self, report: &FaultReport<'_>, failure: &Failure) -> Option<String> {
-        if self.system.holds_beyond(failure.property, &[ChaosKind::ClockRate]) {
-            return None;
-        }
-        let bound = self.system.common_tolerance().clock_rate_ppm;
-        report.broken_clock(failure.property.id, bound)
-    }
-
-    /// Describes the settings that cannot work under the scenario's conditions, if the run made no progress.
-    fn unworkable_settings(&self, failure: &Failure) -> Option<String> {
-        let settings = self.system.unworkable_settings();
-        (failure.is_liveness_failure() && !settings.is_empty()).then(|| join_mistakes(&settings))
     }
 }
 
@@ -564,7 +512,6 @@ pub(crate) fn mark_violation(
     highlights.insert(index, violation.highlight());
 }
 
-/// Adds to one of the run's counts.
 fn add_count(counts: &mut BTreeMap<String, u64>, name: &str, added: u64) {
     *counts.entry(name.to_owned()).or_default() += added;
 }

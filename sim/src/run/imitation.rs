@@ -10,17 +10,13 @@ use crate::scenario::{SeamSide, SeamTrigger};
 use crate::system::System;
 use interregnum_core::ProcessId;
 
-/// The holders of the first role. Real servers print the changes of their roles, and faults can wait for those.
-#[derive(Debug, Default)]
-pub(super) struct RoleHolders(Vec<ProcessId>);
-
 impl<S: System> Run<'_, S> {
     /// Lets the processes that have taken or lost the first role in the latest event reach the seam of that change.
     #[cold]
     pub(super) fn announce_role_changes(&mut self) {
         let Some(role) = self.system.target_words().first() else { return };
         let holders = self.system.resolve(role, None, self.timeline.view(&self.cluster));
-        let earlier = std::mem::replace(&mut self.role_holders.0, holders.clone());
+        let earlier = std::mem::replace(&mut self.role_holders, holders.clone());
         for process in holders.iter().filter(|process| !earlier.contains(process)) {
             self.reach(*process, &SeamTrigger::role_begins(role));
         }

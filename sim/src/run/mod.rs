@@ -62,10 +62,8 @@ use crate::cluster::rare_paths::RarePathLedger;
 use crate::cluster::{
     ArrivedReply, Cluster, Connections, HostBug, PlantedHostBug, RealPrograms, Scheduler as _,
 };
-use crate::measure::latency::shortest_outage_in;
 use crate::measure::{Accumulator, Answer, Subject};
-use crate::outcome::Cause;
-use crate::outcome::{Observed, Outcome};
+use crate::outcome::{Cause, Observed, Outcome};
 use crate::plan::Plan;
 use crate::plan::survey::Survey;
 use crate::record::trace::{Recorder, Tracer};
@@ -83,8 +81,7 @@ use calm_phase::CalmObstacle;
 use carried_load::LoadHistory;
 use faults::FaultState;
 use faults::targets::NodesAtSeam;
-use imitation::RoleHolders;
-use interregnum_core::{LocalTime, NodeId, NodeSet, Span};
+use interregnum_core::{LocalTime, NodeId, NodeSet, ProcessId, Span};
 use operator::Operator;
 use programs::programs_of;
 use queue_watch::QueueWatch;
@@ -106,7 +103,6 @@ const POLL_INTERVAL: Span = Span::millis(10);
 /// The time between two looks at the queues, or at real programs without clients. All of those may sleep through a limit.
 const TICK_INTERVAL: Span = Span::millis(100);
 
-/// The state of one run.
 struct Run<'r, S: System> {
     system: &'r S,
     setup: &'r Setup<'r, S>,
@@ -122,7 +118,8 @@ struct Run<'r, S: System> {
     fault_states: Vec<FaultState>,
     /// The nodes at a seam, while the fault that has waited for it begins.
     at_seam: Option<NodesAtSeam>,
-    role_holders: RoleHolders,
+    /// The holders of the first role. Real servers print the changes of their roles, and faults can wait for those.
+    role_holders: Vec<ProcessId>,
     /// `None` without `workload.members`.
     operator: Option<Operator>,
     /// `None` unless a script drives the run at present.
@@ -207,7 +204,9 @@ pub(crate) fn run<'r, S: System>(
 
 /// Returns the shortest wait that a sound system does not cause without faults. It is an outage, whatever the latency.
 pub(crate) fn shortest_outage<S: System>(system: &S, setup: &Setup<'_, S>) -> Span {
-    shortest_outage_in(setup.scenario).max(system.answers_within(setup))
+    let of_network = latency::shortest_outage(&setup.scenario.network);
+    let of_disks = setup.scenario.disks.sync.mean.0.times(10);
+    of_network.max(of_disks).max(system.answers_within(setup))
 }
 
 /// Gives the cluster the system's own functions, and the planted bug.
@@ -293,11 +292,8 @@ impl<'r, S: System> Run<'r, S> {
         observers.story_line = programs_of(system).story_lines();
         observers.parts = system.description().parts;
         if monitor.chronicle_slot().is_some() {
-            observers.keep_chronicle(
-                system.storyteller(),
-                NodeSet::first(node_count),
-                &scenario.cluster.groups,
-            );
+            let nodes = NodeSet::first(node_count);
+            observers.keep_chronicle(system.storyteller(), nodes, &scenario.cluster.groups);
         }
         let mut timeline =
             Timeline::new(seed, &cluster, client_count, &plan.network, &scenario.disks, observers);
@@ -316,7 +312,7 @@ impl<'r, S: System> Run<'r, S> {
             setup,
             configured,
             profile,
-            role_holders: RoleHolders::default(),
+            role_holders: Vec::new(),
             programs: programs_of(system),
             fault_states: plan.faults.iter().map(|_| FaultState::default()).collect(),
             at_seam: None,
@@ -423,7 +419,7 @@ impl<'r, S: System> Run<'r, S> {
                 self.next_snapshot_at = self.timeline.take_snapshots(&self.cluster, now);
             }
             if self.cluster.in_flight_count() > MAX_IN_FLIGHT {
-                return Ok(Some(self.describe_message_limit()));
+                return Ok(Some(format!("more than {MAX_IN_FLIGHT} messages in flight at {now}")));
             }
             if (event == ScheduledEvent::End && !self.needs_overtime())
                 || self.is_settled()
@@ -617,12 +613,6 @@ impl<'r, S: System> Run<'r, S> {
         format!(
             "the budget of {limit} events was spent at {now}, {delivered} of them delivered: {advice}"
         )
-    }
-
-    /// Returns the reason for ending a run with too many messages in flight.
-    fn describe_message_limit(&self) -> String {
-        let now = self.timeline.time();
-        format!("more than {MAX_IN_FLIGHT} messages in flight at {now}")
     }
 
     /// Returns true if the calm phase has begun, and neither a check nor a promise needs more time.

@@ -11,7 +11,7 @@ pub trait Monitor: Sync {
     fn is_cancelled(&self) -> bool;
 
     /// Handles the outcome of a run. Runs finish in any order of their seeds.
-    fn finished(&self, outcome: &Outcome);
+    fn finished(&self, _outcome: &Outcome) {}
 
     /// Learns that the smallest run of a reduction now has so many faults and events.
     fn reduced_to(&self, _faults: u64, _events: u64) {}
@@ -48,8 +48,6 @@ impl Monitor for NoMonitor {
     fn is_cancelled(&self) -> bool {
         false
     }
-
-    fn finished(&self, _: &Outcome) {}
 }
 
 /// The monitor of a hidden run. It passes on only the cancellation of another monitor.
@@ -59,8 +57,6 @@ impl Monitor for CancelledWith<'_> {
     fn is_cancelled(&self) -> bool {
         self.0.is_cancelled()
     }
-
-    fn finished(&self, _: &Outcome) {}
 }
 
 /// A monitor that keeps the chronicle of the last run, and leaves everything else to another monitor.

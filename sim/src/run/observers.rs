@@ -4,19 +4,17 @@
 use crate::check::assertions::AssertionCounts;
 use crate::check::{Check, Failure, HighlightedFault, Remark, Report, View};
 use crate::check::{Curve, Highlight, HighlightKind, PropertyCounts, ReportTable, RoleLane};
-use crate::cluster::CrashedStep;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Event, EventKind, EventKinds, positions_by_kind};
 use crate::cluster::property_time::PropertyTime;
-use crate::cluster::{Cluster, ReachedAssertion, TraceMark};
+use crate::cluster::{Cluster, CrashedStep, ReachedAssertion, TraceMark};
 use crate::liveness::{Liveness, ServiceGuarantee};
 use crate::measure::latency::Outage;
 use crate::measure::{Accumulator, Answer, CALL_KINDS, Subject};
 use crate::plan::CALM_FAULT;
 use crate::record::chronicle::{Chronicle, Clause, Entry};
 use crate::record::highlights::Highlights;
-use crate::record::trace::RunPosition;
-use crate::record::trace::{Meaning, Tracer, describe_fault_start};
+use crate::record::trace::{Meaning, RunPosition, Tracer, describe_fault_start};
 use crate::run::fresh_cluster::SERVED_UNDER_LOSS;
 use crate::system::{EndOfClaims, Moments, Storyteller, Wording};
 use interregnum_core::{Fingerprint, FingerprintHasher, Machine, NodeId, NodeSet, ProcessId};
@@ -39,7 +37,6 @@ struct HeldBack {
 
 /// Everything that observes the events of a run.
 pub(crate) struct Observers<'r, M: Machine> {
-    /// Computes the fingerprint of the run.
     pub(crate) fingerprint_hasher: FingerprintHasher,
     pub(crate) checks: Vec<Box<dyn Check<M>>>,
     /// For each kind of event, the indices of the checks that want to see it.
@@ -191,7 +188,6 @@ impl<'r, M: Machine> Observers<'r, M> {
         self.storyteller = storyteller;
     }
 
-    /// Returns the number of events of this kind.
     pub(crate) const fn count(&self, kind: EventKind) -> u64 {
         self.event_counts[kind as usize]
     }
@@ -428,12 +424,8 @@ impl<'r, M: Machine> Observers<'r, M> {
                 && let Some(failure) = check.held_back().cloned()
             {
                 let event = self.delivered_count();
-                self.held_back.push(HeldBack {
-                    check_index: Some(check_index),
-                    failure,
-                    at: now,
-                    event,
-                });
+                let check_index = Some(check_index);
+                self.held_back.push(HeldBack { check_index, failure, at: now, event });
             }
         }
     }
@@ -667,7 +659,6 @@ impl<'r, M: Machine> Observers<'r, M> {
         Some(catch_unwind(AssertUnwindSafe(ids)).unwrap_or_default().join(", "))
     }
 
-    /// Returns all counts by name.
     pub(crate) fn all_counts(&self) -> BTreeMap<String, u64> {
         let mut extra_counts = Vec::new();
         for check in &self.checks {

@@ -281,7 +281,7 @@ impl RunView<'_> {
             if nodes.is_empty() {
                 nodes = sick;
             }
-            let target = Target::Nodes(nodes.iter().map(|node| node.0).collect());
+            let target = Target::from(nodes);
             // A shared disk has no process that could crash.
             let are_computers = nodes.is_subset(self.cluster.computers());
             let crash = if are_computers { Fault::crash(target) } else { Fault::isolate(target) };

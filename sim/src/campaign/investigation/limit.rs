@@ -6,7 +6,6 @@
     reason = "the clock ends searches, and affects no run"
 )]
 
-use crate::outcome::Outcome;
 use crate::run::monitor::Monitor;
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
@@ -30,6 +29,7 @@ pub(super) struct SearchLimit<'m> {
     progress: Mutex<Progress>,
 }
 
+#[derive(Default)]
 struct Progress {
     next_report_seconds: u64,
     /// The faults of the smallest run so far.
@@ -42,12 +42,8 @@ struct Progress {
 impl<'m> SearchLimit<'m> {
     /// Starts the clock for the failure of this seed.
     pub(super) fn new(outer: &'m dyn Monitor, seed: u64, deadline: Option<Deadline>) -> Self {
-        let progress = Progress {
-            next_report_seconds: FIRST_REPORT_SECONDS,
-            faults: None,
-            spent_percent: 0,
-            runs_left: None,
-        };
+        let progress =
+            Progress { next_report_seconds: FIRST_REPORT_SECONDS, ..Progress::default() };
         Self {
             outer,
             essential: outer,
@@ -97,8 +93,6 @@ impl Monitor for SearchLimit<'_> {
         self.outer.is_cancelled()
             || self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
     }
-
-    fn finished(&self, _: &Outcome) {}
 
     fn reduced_to(&self, faults: u64, _: u64) {
         self.with_progress(|progress| progress.faults = Some(faults));

@@ -49,11 +49,9 @@ impl Investigation<'_> {
             Some(real) => (real, RunSource::Recording),
             None => {
                 simulated = self.system.prepare(scenario).ok()?;
-                let is_of_servers = self.tells_servers();
-                (
-                    &*simulated,
-                    if is_of_servers { RunSource::Servers } else { RunSource::Simulation },
-                )
+                let source =
+                    if self.tells_servers() { RunSource::Servers } else { RunSource::Simulation };
+                (&*simulated, source)
             }
         };
         let violation = failed.violation.as_ref();

@@ -62,7 +62,6 @@ struct Failure {
     outcome: Outcome,
 }
 
-/// The order of the attempts.
 struct Order {
     earlier: Option<Attempt>,
     bugs: &'static [PlantedBug],

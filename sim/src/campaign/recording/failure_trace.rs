@@ -262,15 +262,13 @@ impl LineSelector {
         let evidence = violation.into_iter().flat_map(|violation| &violation.evidence);
         let held_back = violation.filter(|violation| violation.event < failed.events);
         let is_stall = failed.observed == Observed::Stalled;
+        let outage = failed.last_outage().filter(|_| searches_causes);
         // The last step of a process may lie in a gap of the trace.
         let stalled = violation.filter(|_| is_stall && searches_causes);
         let snapshot_times = Vec::from_iter(stalled.map(|violation| TrueTime(violation.at_ns)));
         Self {
             searches_causes,
-            onset: failed
-                .last_outage()
-                .filter(|_| searches_causes)
-                .map(|it| (TrueTime(it.at_ns), 0)),
+            onset: outage.map(|it| (TrueTime(it.at_ns), 0)),
             is_stall,
             window: Window { snapshot_times, ..Window::default() },
             evidence_times: evidence.map(|event| TrueTime(event.at_ns)).collect(),
@@ -321,8 +319,9 @@ impl LineSelector {
         }
     }
 
-    pub(super) fn take_lines(&mut self) -> Vec<TraceLine> {
-        self.early.drain(..).chain(self.last.drain(..)).map(|event| event.text).collect()
+    pub(super) fn into_recording(self) -> FailureRecording {
+        let lines = self.early.into_iter().chain(self.last).map(|event| event.text).collect();
+        FailureRecording { lines, total: self.line_count, neighbour: None, interrupted: false }
     }
 
     /// Returns true if a program stops, goes on or changes its role in this line.
@@ -363,6 +362,12 @@ impl LineSelector {
         self.onset_step_ends = std::mem::take(&mut self.step_ends);
         self.byte_count = 0;
         false
+    }
+
+    /// Returns the latest line of the present step, if the line with this number was kept. The loss of a message is no such line.
+    fn step_line(&mut self, number: u64) -> Option<&mut TracedEvent> {
+        self.last.back().filter(|last| last.line == number)?;
+        self.last.iter_mut().rfind(|last| last.kind != EventKind::Dropped)
     }
 
     const fn max_last_lines(&self) -> usize {
@@ -473,19 +478,13 @@ impl Recorder for LineSelector {
     }
 
     fn take_bug(&mut self, line: u64) {
-        // The loss of a message is no line of a step.
-        if self.last.back().is_some_and(|last| last.line == line)
-            && let Some(last) = self.last.iter_mut().rfind(|last| last.kind != EventKind::Dropped)
-        {
+        if let Some(last) = self.step_line(line) {
             last.has_bug = true;
         }
     }
 
     fn take_note(&mut self, line: u64, words: std::fmt::Arguments<'_>, is_whole_step: bool) {
-        // The loss of a message is no line of a step.
-        let is_kept = self.last.back().is_some_and(|last| last.line == line);
-        let last = self.last.iter_mut().rfind(|last| last.kind != EventKind::Dropped);
-        if let Some(last) = last.filter(|last| is_kept && last.notes.len() < MAX_NOTES) {
+        if let Some(last) = self.step_line(line).filter(|last| last.notes.len() < MAX_NOTES) {
             match is_whole_step {
                 true => last.retold = Some(words.to_string()),
                 false => last.notes.push(words.to_string()),

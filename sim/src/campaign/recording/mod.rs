@@ -99,13 +99,14 @@ pub fn record_failure(
         }
         _ => LineSelector::new(failed, false),
     };
-    let mut selector = selector.select(&*prepared, failed, monitor)?;
-    let lines = selector.take_lines();
-    let total = selector.line_count;
+    let selector = selector.select(&*prepared, failed, monitor)?;
     let search = neighbour::find_neighbour(system, scenario, &*prepared, failed, &selector, limit);
     let interrupted = search.is_err();
-    let neighbour = search.ok().flatten();
-    Some(FailureRecording { lines, total, neighbour, interrupted })
+    Some(FailureRecording {
+        neighbour: search.ok().flatten(),
+        interrupted,
+        ..selector.into_recording()
+    })
 }
 
 /// Returns true if the run failed although every property held.
@@ -120,10 +121,7 @@ pub fn record_without_neighbour(
     failed: &Outcome,
     monitor: &dyn Monitor,
 ) -> Option<FailureRecording> {
-    let mut selector = LineSelector::new(failed, false).select(prepared, failed, monitor)?;
-    let lines = selector.take_lines();
-    let total = selector.line_count;
-    Some(FailureRecording { lines, total, neighbour: None, interrupted: false })
+    Some(LineSelector::new(failed, false).select(prepared, failed, monitor)?.into_recording())
 }
 
 /// Repeats a run for `recorder`. A panic in the run is ignored, because its outcome is already known.

@@ -3,13 +3,10 @@
 
 use super::search::{CALLS_PER_RUN, Search, work_of};
 use super::{Effort, FailingRun};
-use crate::cluster::clock::TrueTime;
-use crate::outcome::{Outcome, TraceLine};
+use crate::outcome::Outcome;
 use crate::record::lost_change::{LostChange, entries_for};
-use crate::record::trace::Recorder;
 use crate::record::traced::PowerFailure;
 use crate::scenario::{ChaosKind, Scenario};
-use interregnum_core::Fingerprint;
 
 /// The most runs for all power failures together, at the default effort. Long runs count for more than one.
 const MAX_RUNS: u32 = 80;
@@ -17,21 +14,6 @@ const MAX_RUNS: u32 = 80;
 /// Returns the work that this phase may do with runs like this one, in system calls.
 pub(super) fn max_work(effort: Effort, like: &Outcome) -> u64 {
     u64::from(effort.of_runs(MAX_RUNS)) * work_of(Some(like)).min(CALLS_PER_RUN)
-}
-
-/// Takes the power failures of a run, and no lines.
-struct PowerFailures(Vec<PowerFailure>);
-
-impl Recorder for PowerFailures {
-    fn wants(&mut self, _: u64, _: TrueTime, _: Fingerprint) -> bool {
-        false
-    }
-
-    fn take(&mut self, _: TraceLine) {}
-
-    fn take_power_failure(&mut self, failure: PowerFailure) {
-        self.0.push(failure);
-    }
 }
 
 /// The search for one power failure.
@@ -50,21 +32,20 @@ pub(super) fn reduce_losses(search: &mut Search<'_>, mut best: FailingRun) -> Fa
     let mut done = Vec::new();
     while search.run_count < run_limit {
         // The losses of one power failure change what is unsynced at the later ones.
-        let mut failures = PowerFailures(Vec::new());
-        search.repeat(&best, &mut failures);
+        let mut failures = search.repeat(&best).power_failures;
         let is_open = |failure: &&PowerFailure| {
             let fault = best.scenario.faults.get(failure.fault_index as usize);
             !done.contains(&failure.fault_index)
                 && !failure.lost_changes.is_empty()
                 && fault.is_some_and(|fault| !fault.is(ChaosKind::BlankDisk))
         };
-        let Some(fault_index) = failures.0.iter().find(is_open).map(|it| it.fault_index) else {
+        let Some(fault_index) = failures.iter().find(is_open).map(|it| it.fault_index) else {
             return best;
         };
         done.push(fault_index);
-        failures.0.retain(|failure| failure.fault_index == fault_index);
+        failures.retain(|failure| failure.fault_index == fault_index);
         let mut lost: Vec<_> =
-            failures.0.into_iter().flat_map(|failure| failure.lost_changes).collect();
+            failures.into_iter().flat_map(|failure| failure.lost_changes).collect();
         lost.sort();
         let mut losses =
             LossSearch { search, best, fault_index: fault_index as usize, lost, run_limit };

@@ -269,12 +269,10 @@ impl<'r> Reduction<'r> {
         let planned = listed.fault_count();
         let mut search = Search::new(self, scenario, failed);
         let Some(FailingRun { scenario: mut smallest, outcome }) = search.reduce(listed) else {
-            let cancelled = self.monitor.is_cancelled();
-            return Err(if cancelled {
-                ReductionError::Cancelled
-            } else {
-                ReductionError::Differs
-            });
+            if self.monitor.is_cancelled() {
+                return Err(ReductionError::Cancelled);
+            }
+            return Err(ReductionError::Differs);
         };
         self.monitor.reduced_to(faults_and_events(&outcome).0, faults_and_events(&outcome).1);
         let gave_up = search.is_cut_short || self.monitor.is_cancelled();

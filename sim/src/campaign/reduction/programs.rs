@@ -4,17 +4,12 @@
 //! run come first. Other candidates are tried again with slightly later faults. Unlike another seed, that keeps the choices which
 //! the failure may need: the habits of the clients, the clocks, and the places of rests.
 
-use super::FailingRun;
 use super::search::Search;
-use super::steps;
-use crate::cluster::clock::TrueTime;
-use crate::outcome::TraceLine;
+use super::{FailingRun, steps};
 use crate::plan::time_until_calm;
-use crate::record::trace::Recorder;
-use crate::record::traced::TracedFault;
 use crate::scenario::{ChaosKind, Fault, Scenario};
 use crate::system::NodeKind;
-use interregnum_core::{Fingerprint, Span};
+use interregnum_core::Span;
 use serde_json::{Value, json};
 
 /// The number of times that each candidate is tried.
@@ -23,22 +18,6 @@ const ATTEMPTS: u64 = 6;
 const MAX_LONG_CUTS: usize = 4;
 /// Each further attempt is later by this time. It is no multiple of a usual timer.
 const DELAY_STEP: Span = Span::millis(37);
-
-/// Takes the ids of the faults that have had an effect.
-#[derive(Default)]
-struct EffectiveFaults(Vec<Option<u32>>);
-
-impl Recorder for EffectiveFaults {
-    fn wants(&mut self, _: u64, _: TrueTime, _: Fingerprint) -> bool {
-        false
-    }
-
-    fn take(&mut self, _: TraceLine) {}
-
-    fn take_faults(&mut self, faults: Vec<TracedFault>) {
-        self.0 = faults.iter().filter(|it| it.has_effect).map(|it| it.fault.dice).collect();
-    }
-}
 
 impl Search<'_> {
     pub(super) fn drop_faults_of_programs(&mut self, mut best: FailingRun) -> FailingRun {
@@ -49,9 +28,8 @@ impl Search<'_> {
         for candidate in steps::with_last_faults(&best).into_iter().take(3) {
             candidates.extend((0..ATTEMPTS / 2).map(|attempt| delayed(&candidate, attempt)));
         }
-        best = self.try_in_order(&candidates, &best, 1).map_or(best, |(_, found)| found);
-        let rests = with_only_rests(&best.scenario);
-        best = self.try_in_order(&rests, &best, 1).map_or(best, |(_, found)| found);
+        best = self.first_failing(&candidates, best);
+        best = self.first_failing(&with_only_rests(&best.scenario), best);
         // The first round may remove a cut that is too short to matter.
         let cuts = with_only_a_cut(&best.scenario);
         let mut idle_rounds = 0;
@@ -60,7 +38,7 @@ impl Search<'_> {
             best = self.drop_faults(best, &|candidate| delayed(&candidate, idle_rounds));
             let is_first_round = idle_rounds == 0;
             if is_first_round && best.scenario.faults.len() > 2 {
-                best = self.try_in_order(&cuts, &best, 1).map_or(best, |(_, found)| found);
+                best = self.first_failing(&cuts, best);
             }
             if best.scenario.faults.len() < count {
                 best = self.drop_idle_faults(best);
@@ -78,14 +56,19 @@ impl Search<'_> {
         if !has_idle_faults || self.is_over() {
             return best;
         }
-        let mut effective = EffectiveFaults::default();
-        self.repeat(&best, &mut effective);
+        let mut effective = self.repeat(&best).faults;
+        effective.retain(|it| it.has_effect);
         let mut candidate = best.scenario.clone();
-        candidate.faults.retain(|fault| effective.0.contains(&fault.dice));
+        candidate.faults.retain(|fault| effective.iter().any(|it| it.fault.dice == fault.dice));
         if candidate.faults.len() == best.scenario.faults.len() {
             return best;
         }
-        self.try_in_order(&[candidate], &best, 1).map_or(best, |(_, found)| found)
+        self.first_failing(&[candidate], best)
+    }
+
+    /// Returns the run of the first candidate that fails, or else `best`.
+    fn first_failing(&mut self, candidates: &[Scenario], best: FailingRun) -> FailingRun {
+        self.try_in_order(candidates, &best, 1).map_or(best, |(_, found)| found)
     }
 
     /// Searches for the first fault in whose place the calm phase can begin. A loss or a hang that has happened by then stays.

@@ -12,12 +12,15 @@ use super::{Effort, FailingRun, Reduction, Size, faults_and_events};
 use crate::campaign::recording::repeat_run;
 use crate::campaign::run_once;
 use crate::check::common::SYSTEM_CALLS;
-use crate::outcome::{Observed, Outcome};
+use crate::cluster::clock::TrueTime;
+use crate::outcome::{Observed, Outcome, TraceLine};
 use crate::record::trace::Recorder;
+use crate::record::traced::{PowerFailure, TracedFault};
 use crate::registry::{AnySystem, is_valid};
 use crate::run::monitor::Monitor;
 use crate::scenario::{ChaosKind, Fault, Scenario, Seed};
 use crate::system::profile::{Opening, ReductionRules};
+use interregnum_core::Fingerprint;
 
 /// The budget in events for new random faults, for the random steps, and for the rest.
 const SEARCH_EVENTS: u64 = 1_500_000;
@@ -80,6 +83,29 @@ fn limited(scenario: &Scenario, max_events: u64, limit_percent: u64) -> Scenario
     let limit =
         max_events.saturating_mul(limit_percent) / 100 + 2 * scenario.faults.len() as u64 + 10;
     Scenario { max_events: limit.min(scenario.max_events), ..scenario.clone() }
+}
+
+/// Takes the faults and the power failures of a run, and no lines.
+#[derive(Default)]
+pub(super) struct SeenFaults {
+    pub(super) faults: Vec<TracedFault>,
+    pub(super) power_failures: Vec<PowerFailure>,
+}
+
+impl Recorder for SeenFaults {
+    fn wants(&mut self, _: u64, _: TrueTime, _: Fingerprint) -> bool {
+        false
+    }
+
+    fn take(&mut self, _: TraceLine) {}
+
+    fn take_faults(&mut self, faults: Vec<TracedFault>) {
+        self.faults = faults;
+    }
+
+    fn take_power_failure(&mut self, failure: PowerFailure) {
+        self.power_failures.push(failure);
+    }
 }
 
 /// Runs candidates, and counts the effort.
@@ -284,13 +310,15 @@ impl<'s> Search<'s> {
         None
     }
 
-    /// Makes a run again for a recorder.
-    pub(super) fn repeat(&mut self, run: &FailingRun, recorder: &mut dyn Recorder) {
+    /// Makes a run again, to learn what its faults have done.
+    pub(super) fn repeat(&mut self, run: &FailingRun) -> SeenFaults {
+        let mut seen = SeenFaults::default();
         self.run_count += 1;
         self.work += work_of(Some(&run.outcome));
         if let Ok(prepared) = self.system.prepare(&run.scenario) {
-            _ = repeat_run(&*prepared, run.outcome.seed, recorder, self.monitor);
+            _ = repeat_run(&*prepared, run.outcome.seed, &mut seen, self.monitor);
         }
+        seen
     }
 
     /// Makes the runs that [`Self::try_seeds`] will need if none of the upcoming candidates fails. Without `max_cost`, makes those
@@ -419,11 +447,8 @@ impl<'s> Search<'s> {
             if self.max_runs.is_some() {
                 let mut later_steps = self.steps.clone();
                 let later = (0..MAX_STEPS_AHEAD).filter_map(|_| later_steps.random_step(&current));
-                self.run_ahead(
-                    [candidate.clone()].into_iter().chain(later),
-                    &current,
-                    Some(similar_cost(&best)),
-                );
+                let upcoming = [candidate.clone()].into_iter().chain(later);
+                self.run_ahead(upcoming, &current, Some(similar_cost(&best)));
             }
             let found = self.try_seeds(candidate, &current, similar_cost(&best), 3);
             let Some(found) = found.or_else(|| is_stuck.then(|| self.try_new_chaos(&best))?) else {

@@ -17,8 +17,7 @@ use crate::scenario::{
 };
 use crate::system::System;
 use crate::system::workload::Readers;
-use interregnum_core::NodeSet;
-use interregnum_core::Span;
+use interregnum_core::{NodeSet, Span};
 
 /// A fault that has just begun.
 pub(super) struct Onset<'f> {
@@ -26,13 +25,6 @@ pub(super) struct Onset<'f> {
     pub(super) kind: &'f FaultKind,
     pub(super) affected: &'f ResolvedTarget,
     pub(super) rng: SeededRng,
-}
-
-/// What a link keeps of a reply.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum KeptReply {
-    Copied,
-    Withheld,
 }
 
 impl<S: System> Run<'_, S> {
@@ -90,11 +82,9 @@ impl<S: System> Run<'_, S> {
                 let ratio = onset.kind.ratio().unwrap_or(Ratio::ONE);
                 self.add_link_fault(onset, LinkEffect::Loss(ratio));
             }
-            OldReplies(links) => self.keep_replies(onset, links.ratio, KeptReply::Copied),
+            OldReplies(links) => self.keep_replies(onset, links.ratio),
             // The first request of the same class may come too early.
-            WithheldReplies(_) => {
-                self.keep_replies(onset, Ratio::ppm(700_000), KeptReply::Withheld)
-            }
+            WithheldReplies(_) => self.keep_replies(onset, Ratio::ppm(700_000)),
             ReadsOnly(_) => {
                 let clients = onset.affected.clients.clone();
                 self.clients.readers.push(Readers { fault_index: onset.fault_index, clients });
@@ -145,12 +135,8 @@ impl<S: System> Run<'_, S> {
             }
             (None, Interruption::Crash) => {
                 for index in processes {
-                    if !self.cluster.spares(
-                        self.cluster.process_at(index).id.node,
-                        fault,
-                        kind,
-                        self.timeline.time(),
-                    ) {
+                    let node = self.cluster.process_at(index).id.node;
+                    if !self.cluster.spares(node, fault, kind, self.timeline.time()) {
                         self.stop_process(index, fault, CrashCause::Crash);
                     }
                 }
@@ -266,13 +252,13 @@ impl<S: System> Run<'_, S> {
     }
 
     /// Lets links keep the replies to the targets for their later requests.
-    fn keep_replies(&mut self, mut onset: Onset<'_>, ratio: Ratio, kept: KeptReply) {
+    fn keep_replies(&mut self, mut onset: Onset<'_>, ratio: Ratio) {
         let peers = self.view().resolve_filter(&mut onset).peers;
         self.cluster.keep_old_replies(OldRepliesFault {
             fault: onset.fault_index,
             receivers: onset.affected.nodes,
             senders: peers.map_or(self.cluster.computers(), |peers| peers.nodes),
-            withholds: kept == KeptReply::Withheld,
+            withholds: matches!(onset.kind, FaultKind::WithheldReplies(_)),
             ratio,
             silence: self.plan.network.delay.longest().times(4),
             rng: onset.rng,

@@ -1,36 +1,20 @@
-//! Describes the faults of a run, and summarizes them as plain data. This code does not depend on the type of the
-//! machine, so it is compiled only once.
+//! Describes the faults of a run, and summarizes them as plain data.
 
-use super::FaultState;
 use super::ineffective_faults::explain;
-use super::targets::ResolvedTarget;
-use crate::cluster::FaultEffects;
+use crate::check::Property;
 use crate::cluster::clock::TrueTime;
-use crate::outcome::Untested;
-use crate::outcome::{Caveat, FaultCount, ListedFault};
-use crate::plan::{CALM_FAULT, Plan};
+use crate::outcome::{Caveat, FaultCount, ListedFault, Untested};
+use crate::plan::CALM_FAULT;
 use crate::record::traced::TracedFault;
 use crate::run::view::RunView;
-use crate::scenario::{ChaosKind, Scenario};
+use crate::scenario::ChaosKind;
 use interregnum_core::Span;
-use litemap::LiteMap;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The longest time between the end of a fault and a violation for which the fault is still named with the violation.
 const SHORTLY_BEFORE: Span = Span::secs(2);
 
-/// The faults of a run and their states.
-pub(in crate::run) struct FaultReport<'r> {
-    pub(in crate::run) plan: &'r Plan,
-    pub(in crate::run) fault_states: &'r [FaultState],
-    pub(in crate::run) effects: &'r [FaultEffects],
-    /// The number of records that each fault hit, by the fault's index and the kind of record.
-    pub(in crate::run) affected_records: &'r LiteMap<(u32, &'static str), u64>,
-    /// Describes the nodes, processes or links that a fault hit.
-    pub(in crate::run) describe: &'r dyn Fn(&ResolvedTarget) -> String,
-}
-
-impl FaultReport<'_> {
+impl RunView<'_> {
     /// Returns the kinds of faults in the scenario file that damaged disks. Random faults within the limits are not
     /// included, because they leave enough nodes that can serve.
     pub(in crate::run) fn listed_damage(&self) -> Vec<ChaosKind> {
@@ -51,7 +35,7 @@ impl FaultReport<'_> {
             let phase = if state.is_active { "in effect" } else { "ended shortly before" };
             let began_at = state.began_at.unwrap_or_default();
             let kind = planned.kind();
-            let targets = (self.describe)(&state.affected);
+            let targets = self.describe(&state.affected);
             let prefix = if planned.id == CALM_FAULT {
                 String::new()
             } else {
@@ -63,8 +47,8 @@ impl FaultReport<'_> {
     }
 
     /// Returns the faults in the order in which they began.
-    pub(in crate::run) fn begun(&self, view: &RunView<'_>) -> Vec<TracedFault> {
-        let faults = self.fault_states.iter().zip(&self.plan.faults).zip(self.effects);
+    pub(in crate::run) fn begun_faults(&self) -> Vec<TracedFault> {
+        let faults = self.fault_states.iter().zip(&self.plan.faults).zip(self.fault_effects);
         let mut begun = Vec::from_iter(faults.filter_map(|((state, planned), effects)| {
             Some(TracedFault {
                 at_ns: state.began_at?.0,
@@ -73,9 +57,9 @@ impl FaultReport<'_> {
                 fault: (*planned.fault).clone(),
                 change: planned.change().cloned(),
                 has_effect: effects.count > 0,
-                whom: (self.describe)(&state.affected),
+                whom: self.describe(&state.affected),
                 number: planned.id,
-                single_processes: view.single_processes_of(&state.affected),
+                single_processes: self.single_processes_of(&state.affected),
                 clients: state.affected.clients.clone(),
                 cuts: state.affected.cuts(),
             })
@@ -84,14 +68,18 @@ impl FaultReport<'_> {
         begun
     }
 
-    /// Describes a clock whose error exceeded `bound` parts per million, if there is one. `property` depends on this
-    /// bound.
-    pub(in crate::run) fn broken_clock(&self, property: &str, bound: u32) -> Option<String> {
+    /// Describes a clock whose error exceeded what the system tolerates, if the property depends on clocks.
+    pub(in crate::run) fn broken_clock(&self, property: &Property) -> Option<String> {
+        if self.system.holds_beyond(property, &[ChaosKind::ClockRate]) {
+            return None;
+        }
+        let property = property.id;
+        let bound = self.system.common_tolerance().clock_rate_ppm;
         let mut faults = self.fault_states.iter().zip(&self.plan.faults);
         faults.find_map(|(state, planned)| {
             let began_after = state.began_at?.since(TrueTime::ZERO);
             let clock_error = planned.fault.clock_error_beyond(bound)?;
-            let targets = (self.describe)(&state.affected);
+            let targets = self.describe(&state.affected);
             Some(format!(
                 "{property} requires clocks within {bound} ppm of real time, but the clock of {targets} {clock_error} \
                  from {began_after} on"
@@ -111,16 +99,16 @@ impl FaultReport<'_> {
                 fault: planned.file_index?,
                 kind: planned.fault.label().to_owned(),
                 at_ns: state.began_at.map(|at| at.0),
-                whom: (self.describe)(&state.affected),
+                whom: self.describe(&state.affected),
                 records,
             })
         });
         listed.collect()
     }
 
-    /// Returns the numbers of the faults in the file that had no effect, each with the reason. The run ended at `end`.
-    pub(in crate::run) fn without_effect(&self, end: TrueTime) -> (Vec<usize>, Vec<Caveat>) {
-        let faults = self.plan.faults.iter().zip(self.fault_states).zip(self.effects);
+    /// Returns the numbers of the faults in the file that had no effect, each with the reason.
+    pub(in crate::run) fn idle_faults(&self) -> (Vec<usize>, Vec<Caveat>) {
+        let faults = self.plan.faults.iter().zip(self.fault_states).zip(self.fault_effects);
         let starts_at = self.plan.starts_at.unwrap_or(TrueTime::ZERO);
         let idle = faults.filter(|(_, effects)| effects.count == 0);
         let idle = idle.filter_map(|((planned, state), effects)| {
@@ -130,7 +118,7 @@ impl FaultReport<'_> {
                 || state.fell_into_break
                 || state.watches_no_process
                 || state.has_no_target;
-            let is_after_end = at >= end && !had_its_turn;
+            let is_after_end = at >= self.now && !had_its_turn;
             let reason = explain(planned, state, effects.miss, is_after_end);
             let what = format!("fault {index} had no effect: {reason}");
             let part = Untested::Fault { index, reason, is_after_end };
@@ -140,10 +128,12 @@ impl FaultReport<'_> {
     }
 
     /// Returns true if a random fault had an effect. The cuts of the calm phase do not count.
-    pub(in crate::run) fn has_random_effect(&self, scenario: &Scenario) -> bool {
+    pub(in crate::run) fn has_random_effect(&self) -> bool {
+        let scenario = self.scenario;
         let kinds = scenario.chaos.as_ref().and_then(|chaos| chaos.kinds.as_deref());
         let counts_no_commands = kinds != Some(&[ChaosKind::Command]);
-        let mut random = self.plan.faults.iter().zip(self.effects).skip(scenario.faults.len());
+        let mut random =
+            self.plan.faults.iter().zip(self.fault_effects).skip(scenario.faults.len());
         random.any(|(planned, effects)| {
             let is_listed =
                 planned.is_scripted || planned.change().is_some_and(|change| !change.optional);
@@ -154,10 +144,10 @@ impl FaultReport<'_> {
     }
 
     /// Returns the number of faults of each kind: planned, begun, and with an effect.
-    pub(in crate::run) fn counts(&self) -> Vec<FaultCount> {
+    pub(in crate::run) fn fault_counts(&self) -> Vec<FaultCount> {
         let mut kinds: BTreeMap<&str, FaultCount> = BTreeMap::new();
         for ((planned, state), effects) in
-            self.plan.faults.iter().zip(self.fault_states).zip(self.effects)
+            self.plan.faults.iter().zip(self.fault_states).zip(self.fault_effects)
         {
             let kind = planned.kind();
             let count = kinds.entry(kind).or_default();

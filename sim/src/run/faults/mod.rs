@@ -15,9 +15,9 @@
 
 mod commands;
 mod effects;
-pub(super) mod fault_report;
+mod fault_report;
 pub(super) mod ineffective_faults;
-pub(super) mod lost_changes;
+mod lost_changes;
 mod partitions;
 mod power_failures;
 pub(super) mod targets;
@@ -43,7 +43,6 @@ use interregnum_core::{NodeSet, Span};
 use std::sync::Arc;
 use targets::{NodesAtSeam, ResolvedTarget};
 
-/// The state of a planned fault.
 #[derive(Debug, Default)]
 pub(super) struct FaultState {
     /// True if the fault's time came, or its seam was reached, and no node or process matched its target.
@@ -188,7 +187,6 @@ impl<S: System> Run<'_, S> {
         }
     }
 
-    /// Records that a fault has ended.
     pub(super) fn record_end(&mut self, fault_index: u32) {
         let state = &mut self.fault_states[fault_index as usize];
         state.is_active = false;

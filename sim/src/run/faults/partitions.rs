@@ -10,45 +10,6 @@ use interregnum_core::{NodeId, NodeSet};
 /// Links between nodes: from each node of the first set to each other node of the second.
 type Links = (NodeSet, NodeSet);
 
-/// A function that returns the nodes and clients of a target.
-type ResolveTarget<'r> = &'r mut dyn FnMut(&Target, &mut SeededRng) -> LinkEnds;
-
-/// The nodes between which a partition cuts links.
-#[derive(Clone, Copy)]
-struct PartitionedNodes {
-    /// All nodes, including shared disks.
-    all: NodeSet,
-    /// The nodes that run processes.
-    computers: NodeSet,
-    members: NodeSet,
-    /// A member that leads, if one is known.
-    leader: Option<NodeId>,
-}
-
-impl RunView<'_> {
-    /// Returns the links that a partition cuts, and the nodes that it names.
-    pub(super) fn resolve_partition(
-        &self,
-        partition: &Partition,
-        rng: &mut SeededRng,
-    ) -> ResolvedTarget {
-        let nodes = PartitionedNodes {
-            all: self.cluster.all_nodes(),
-            computers: self.cluster.computers(),
-            members: self.members(),
-            leader: partition.shape.and_then(|_| self.first_leader()),
-        };
-        nodes.cut(partition, &mut |target, rng| self.resolve(target, rng).ends(), rng)
-    }
-
-    /// Returns a member that leads, if the system has the role `leader`.
-    fn first_leader(&self) -> Option<NodeId> {
-        let has_role = self.system.target_words().contains(&"leader");
-        let leaders = has_role.then(|| self.processes_in_role("leader", None));
-        leaders?.iter().map(|process| process.node).find(|node| self.members().contains(*node))
-    }
-}
-
 impl ResolvedTarget {
     pub(super) fn without_links_of(mut self, spared: NodeSet) -> Self {
         if spared.is_empty() {
@@ -80,33 +41,32 @@ impl ResolvedTarget {
     }
 }
 
-impl PartitionedNodes {
+impl RunView<'_> {
     /// Returns the nodes that a partition names, and the links that it cuts.
-    fn cut(
-        self,
+    pub(super) fn resolve_partition(
+        &self,
         partition: &Partition,
-        resolve: ResolveTarget<'_>,
         rng: &mut SeededRng,
     ) -> ResolvedTarget {
         let mut cut = ResolvedTarget::default();
         if let Some(shape) = partition.shape {
-            (cut.nodes, cut.cut_links) = self.cut_shape(shape, partition, resolve, rng);
+            (cut.nodes, cut.cut_links) = self.cut_shape(shape, partition, rng);
         } else if let (Some(from), Some(to)) = (&partition.from, &partition.to) {
-            let from = resolve(from, rng);
-            let to = resolve(to, rng);
+            let from = self.resolve(from, rng).ends();
+            let to = self.resolve(to, rng).ends();
             cut.nodes = from.nodes;
             cut.cut_one_way(&from, &to);
         } else {
             let mut groups: Vec<LinkEnds> = Vec::new();
             for group in partition.isolate.iter().chain(partition.groups.iter().flatten()) {
                 // A node or client that is listed twice belongs to the first of its groups.
-                let LinkEnds { nodes, mut clients } = resolve(group, rng);
+                let LinkEnds { nodes, mut clients } = self.resolve(group, rng).ends();
                 clients.retain(|client| groups.iter().all(|group| !group.clients.contains(client)));
                 groups.push(LinkEnds { nodes: nodes.difference(cut.nodes), clients });
                 cut.nodes = cut.nodes.union(nodes);
             }
             for inside in groups {
-                let outside = LinkEnds::from(self.all.difference(inside.nodes));
+                let outside = LinkEnds::from(self.cluster.all_nodes().difference(inside.nodes));
                 cut.cut_one_way(&inside, &outside);
                 cut.cut_one_way(&outside, &inside);
             }
@@ -128,15 +88,16 @@ impl PartitionedNodes {
     /// A shape with a central node has it at the first position. This is not a leader, unless the scenario says so. So
     /// the partition forces a change of leaders.
     fn cut_shape(
-        self,
+        &self,
         shape: PartitionShape,
         partition: &Partition,
-        resolve: ResolveTarget<'_>,
         rng: &mut SeededRng,
     ) -> (NodeSet, Vec<Links>) {
-        let Self { computers, members, leader, .. } = self;
-        let mut resolve_one = |target: &Target, rng: &mut SeededRng| {
-            let nodes = resolve(target, rng).nodes;
+        let computers = self.cluster.computers();
+        let members = self.members();
+        let leader = self.first_leader();
+        let resolve_one = |target: &Target, rng: &mut SeededRng| {
+            let nodes = self.resolve(target, rng).nodes;
             let among = if nodes.intersection(members).is_empty() { computers } else { members };
             random_node(nodes.intersection(among), rng)
         };
@@ -166,6 +127,13 @@ impl PartitionedNodes {
             (from, nodes.difference(reachable).difference(from))
         });
         (nodes, cut_links.collect())
+    }
+
+    /// Returns a member that leads, if the system has the role `leader`.
+    fn first_leader(&self) -> Option<NodeId> {
+        let has_role = self.system.target_words().contains(&"leader");
+        let leaders = has_role.then(|| self.processes_in_role("leader", None));
+        leaders?.iter().map(|process| process.node).find(|node| self.members().contains(*node))
     }
 }
 

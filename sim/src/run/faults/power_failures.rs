@@ -13,6 +13,9 @@ use crate::scenario::{ChaosKind, Fault, FaultKind, Ratio};
 use crate::system::System;
 use interregnum_core::{DiskImage, Machine, NodeId, Span};
 
+/// The outcome of one unsynced change. `None` leaves it to chance.
+type Fate = Option<PowerLossOutcome>;
+
 impl<S: System> Run<'_, S> {
     /// Cuts the power of a node. Its processes stop, and unsynced writes may be lost or torn. The fault may also
     /// replace the disk by a blank one.
@@ -29,7 +32,7 @@ impl<S: System> Run<'_, S> {
         let mut had_effect = if has_files {
             self.lose_changes_of_files(fault_index, node, keep, &mut rng)
         } else {
-            self.lose_changes(fault_index, node, keep, None, &mut rng)
+            self.lose_changes(fault_index, node, keep, Vec::new(), &mut rng)
         };
         self.fault_states[fault_index as usize].rng = Some(rng);
         if self.plan.faults[fault_index as usize].fault.is(ChaosKind::BlankDisk) {
@@ -40,14 +43,14 @@ impl<S: System> Run<'_, S> {
         }
     }
 
-    /// Returns true if a change was lost. `fates` has one entry for each unsynced change, or else each one is kept with the
-    /// probability `keep`.
+    /// Returns true if a change was lost. `fates` has an entry for each unsynced change, or is empty. A change without a fate
+    /// is kept with the probability `keep`.
     fn lose_changes(
         &mut self,
         fault_index: u32,
         node: NodeId,
         keep: Ratio,
-        fates: Option<Vec<Fate>>,
+        fates: Vec<Fate>,
         rng: &mut SeededRng,
     ) -> bool {
         let Self { plan, system, setup, cluster, timeline, .. } = self;
@@ -62,14 +65,10 @@ impl<S: System> Run<'_, S> {
                 && plan.may_damage(fault_index, node, system.chunk(setup, at))
         };
         let clock_reading = random_clock_reading(rng);
-        let mut fates = fates.into_iter().flatten();
+        let mut fates = fates.into_iter();
         let next_outcome = &mut || {
             let outcome = odds.random_outcome(rng);
-            match fates.next() {
-                Some(Fate::Kept) => PowerLossOutcome::Kept,
-                Some(Fate::Lost) => PowerLossOutcome::Lost,
-                Some(Fate::LostOrTorn) | None => outcome,
-            }
+            fates.next().flatten().unwrap_or(outcome)
         };
         cluster.lose_power(node, fault_index, clock_reading, next_outcome, &may_tear, timeline)
     }
@@ -90,14 +89,10 @@ impl<S: System> Run<'_, S> {
         let is_durable = |record: &_| self.programs.is_durable(node, record);
         let lost = choose_lost_changes(fault, node, &records, keep, rng.word(), &is_durable);
         let fates = fates_of(fault, &records, &lost);
-        let has_lost = self.lose_changes(fault_index, node, Ratio::default(), Some(fates), rng);
+        let has_lost = self.lose_changes(fault_index, node, Ratio::default(), fates, rng);
         if let Some(before) = before {
-            self.trace_power_failure(
-                fault_index,
-                node,
-                &before,
-                lost.into_iter().flatten().collect(),
-            );
+            let lost_changes = lost.into_iter().flatten().collect();
+            self.trace_power_failure(fault_index, node, &before, lost_changes);
         }
         has_lost
     }
@@ -123,13 +118,6 @@ impl<S: System> Run<'_, S> {
     }
 }
 
-#[derive(Clone, Copy)]
-enum Fate {
-    Kept,
-    Lost,
-    LostOrTorn,
-}
-
 /// Only sectors can be torn, because a file system protects names and lengths by its journal.
 fn fates_of(fault: &Fault, records: &[Option<Record>], lost: &[Option<LostChange>]) -> Vec<Fate> {
     let pattern = super::pattern_of(fault);
@@ -139,9 +127,9 @@ fn fates_of(fault: &Fault, records: &[Option<Record>], lost: &[Option<LostChange
     let mut fates = Vec::new();
     for (record, lost) in records.iter().zip(lost) {
         fates.push(match lost {
-            None => Fate::Kept,
-            Some(_) if record.as_ref().is_some_and(may_tear) => Fate::LostOrTorn,
-            Some(_) => Fate::Lost,
+            None => Some(PowerLossOutcome::Kept),
+            Some(_) if record.as_ref().is_some_and(may_tear) => None,
+            Some(_) => Some(PowerLossOutcome::Lost),
         });
     }
     fates

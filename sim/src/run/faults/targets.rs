@@ -36,15 +36,7 @@ impl ResolvedTarget {
     }
 
     pub(super) fn cuts(&self) -> Vec<Cut> {
-        let mut cuts = Vec::new();
-        for links in merge_directions(&self.cut_links) {
-            let (from, to, is_two_way) = match links {
-                MergedLinks::Among(nodes) => (nodes, nodes, true),
-                MergedLinks::Between(some, others) => (some, others, true),
-                MergedLinks::OneWay { from, to } => (from, to, false),
-            };
-            cuts.push(Cut { from: from.into(), to: to.into(), is_two_way });
-        }
+        let mut cuts = merge_directions(&self.cut_links);
         for (from, to) in &self.cut_client_links {
             let is_two_way = self.cut_client_links.contains(&(to.clone(), from.clone()));
             if !is_two_way || from.nodes.is_empty() {
@@ -256,29 +248,13 @@ impl RunView<'_> {
     }
 }
 
-/// Cut links, in one or both directions.
-#[derive(Clone, Copy, Debug)]
-pub(in crate::run) enum MergedLinks {
-    /// All links among these nodes.
-    Among(NodeSet),
-    /// The links between two sets, in both directions.
-    Between(NodeSet, NodeSet),
-    OneWay {
-        from: NodeSet,
-        to: NodeSet,
-    },
-}
-
 /// Merges links that are cut in both directions.
-pub(in crate::run) fn merge_directions(cut_links: &[(NodeSet, NodeSet)]) -> Vec<MergedLinks> {
+pub(in crate::run) fn merge_directions(cut_links: &[(NodeSet, NodeSet)]) -> Vec<Cut> {
     let mut merged = Vec::new();
     for (index, &(from, to)) in cut_links.iter().enumerate() {
         let reverse = cut_links.iter().position(|cut| *cut == (to, from));
-        match reverse {
-            Some(reverse) if reverse < index => {}
-            Some(_) if from == to => merged.push(MergedLinks::Among(from)),
-            Some(_) => merged.push(MergedLinks::Between(from, to)),
-            None => merged.push(MergedLinks::OneWay { from, to }),
+        if reverse.is_none_or(|reverse| reverse >= index) {
+            merged.push(Cut { from: from.into(), to: to.into(), is_two_way: reverse.is_some() });
         }
     }
     merged

@@ -48,25 +48,13 @@ pub(super) enum Arrivals {
     Repeated,
 }
 
-impl Default for Arrivals {
-    fn default() -> Self {
-        Self::Known(BTreeMap::new())
-    }
-}
-
 /// An execution that follows recordings.
-pub(super) struct Rerun<'a, 'r, S: System> {
-    pub(super) run: &'a mut Run<'r, S>,
-    pub(super) encodings: &'a Encodings<S::Process>,
-    pub(super) state: RerunState,
-}
-
-/// The state of the execution, beside that of the cluster.
 ///
 /// The cluster gives a key to each message and action in flight. A recording identifies them in another way: by their
 /// numbers in the life of the process that sent or requested them. The maps translate between the two.
-#[derive(Default)]
-pub(super) struct RerunState {
+pub(super) struct Rerun<'a, 'r, S: System> {
+    pub(super) run: &'a mut Run<'r, S>,
+    encodings: &'a Encodings<S::Process>,
     /// The time at which the recording begins.
     start: LocalTime,
     /// The keys of the messages that were sent and have not arrived.
@@ -118,8 +106,19 @@ impl<'a, 'r, S: System> Rerun<'a, 'r, S> {
             lost_changes: Vec::new(),
         };
         let processes = (0..process_count).map(|_| new_process()).collect();
-        let state = RerunState { start, arrivals, processes, ..RerunState::default() };
-        let mut rerun = Self { run, encodings, state };
+        let mut rerun = Self {
+            run,
+            encodings,
+            start,
+            sent_messages: BTreeMap::new(),
+            arrivals,
+            latest_arrivals: BTreeMap::new(),
+            goes_on: false,
+            sent_notices: BTreeMap::new(),
+            sent_calls: BTreeMap::new(),
+            writers: LiteMap::new_vec(),
+            processes,
+        };
         for node in rerun.run.cluster.all_nodes().iter() {
             // This cannot fail, because each volume is listed once.
             let _ = rerun.note_writers(node);
@@ -134,7 +133,7 @@ impl<'a, 'r, S: System> Rerun<'a, 'r, S> {
             if number.is_multiple_of(CANCEL_CHECK_INTERVAL) {
                 self.run.check_cancelled()?;
             }
-            self.run.timeline.advance_to(TrueTime(at.since(self.state.start).as_nanos()));
+            self.run.timeline.advance_to(TrueTime(at.since(self.start).as_nanos()));
             if let Err(difference) = self.execute_step(process_index, &step) {
                 let id = self.run.cluster.process_at(process_index).id;
                 let mut failure = Failure::new(&REPEATABLE, format!("{id}: {difference}"));
@@ -146,7 +145,7 @@ impl<'a, 'r, S: System> Rerun<'a, 'r, S> {
             if matches!(step, RecordedStep::Input(RecordedInput::Disk { .. })) {
                 self.run.follow_members();
             }
-            if self.state.goes_on {
+            if self.goes_on {
                 self.run.timeline.observers.failure = None;
             } else if self.run.timeline.observers.failure.is_some() {
                 break;
@@ -159,9 +158,9 @@ impl<'a, 'r, S: System> Rerun<'a, 'r, S> {
     /// a link do not count, because they may have been on their way when the run ended.
     pub(super) fn lost_message_count(&self) -> u64 {
         let mut count = 0;
-        for (origin, key) in &self.state.sent_messages {
+        for (origin, key) in &self.sent_messages {
             if let Some(receiver) = self.run.cluster.receiver_of(*key)
-                && let Some(latest) = self.state.latest_arrivals.get(&(origin.0, receiver))
+                && let Some(latest) = self.latest_arrivals.get(&(origin.0, receiver))
             {
                 count += u64::from(origin < latest);
             }
@@ -186,7 +185,7 @@ impl<'a, 'r, S: System> Rerun<'a, 'r, S> {
             RecordedStep::Call(id, call) => return self.send_call(process_index, *id, call),
             RecordedStep::End => self.end_process(process_index),
             RecordedStep::Input(input) => {
-                let clock = &self.state.processes[process_index].clock;
+                let clock = &self.processes[process_index].clock;
                 self.run.cluster.set_clock(process_index, clock);
                 self.execute_input(process_index, input)?;
             }
@@ -203,7 +202,7 @@ impl<'a, 'r, S: System> Rerun<'a, 'r, S> {
         let encoding = self.encoding(process_index)?;
         let cluster = &mut self.run.cluster;
         let timeline = &mut self.run.timeline;
-        let process = &mut self.state.processes[process_index];
+        let process = &mut self.processes[process_index];
         match input {
             RecordedInput::Full => {}
             RecordedInput::End => self.end_process(process_index),
@@ -213,7 +212,7 @@ impl<'a, 'r, S: System> Rerun<'a, 'r, S> {
             }
             RecordedInput::Clock(period) => {
                 // A process that starts again records the present rate once more.
-                if process.clock.begin_period(period, self.state.start) {
+                if process.clock.begin_period(period, self.start) {
                     let change = ClockChange::Rate(period.rate.ppm());
                     self.show_clock_change(process_index, change);
                 }
@@ -236,7 +235,7 @@ impl<'a, 'r, S: System> Rerun<'a, 'r, S> {
                 self.report_exit(process_index, *part, *life)?;
             }
             RecordedInput::Call { id, .. } => {
-                if let Some(key) = self.state.sent_calls.remove(&(process_index, *id)) {
+                if let Some(key) = self.sent_calls.remove(&(process_index, *id)) {
                     cluster.carry_out(key, timeline);
                 }
             }
@@ -263,7 +262,7 @@ impl<'a, 'r, S: System> Rerun<'a, 'r, S> {
     fn start_process(&mut self, process_index: usize, life: Life, picks: u64, wall_ahead_ns: i64) {
         let cluster = &mut self.run.cluster;
         let timeline = &mut self.run.timeline;
-        let process = &mut self.state.processes[process_index];
+        let process = &mut self.processes[process_index];
         process.clock.set_wall_ahead(wall_ahead_ns);
         process.sent_message_count = 0;
         process.sent_notice_count = 0;
@@ -287,9 +286,9 @@ impl<'a, 'r, S: System> Rerun<'a, 'r, S> {
             return Ok(());
         }
         let id = process.id;
-        let own_volumes = self.state.writers.iter().filter(|(_, writer)| **writer == id);
+        let own_volumes = self.writers.iter().filter(|(_, writer)| **writer == id);
         let own_volumes: Vec<_> = own_volumes.map(|((_, volume), _)| *volume).collect();
-        let lost = &mut self.state.processes[process_index].lost_changes;
+        let lost = &mut self.processes[process_index].lost_changes;
         cluster.end_life(process_index, &own_volumes, durable, lost, timeline)
     }
 
@@ -360,7 +359,7 @@ impl<'a, 'r, S: System> Rerun<'a, 'r, S> {
         let to = cluster.process_at(process_index).id;
         cluster.send_call(client, id, to, call, timeline);
         if let Some(ScheduledEvent::Action(key)) = timeline.scheduled().pop() {
-            self.state.sent_calls.insert((process_index, id), key);
+            self.sent_calls.insert((process_index, id), key);
         }
         Ok(())
     }
@@ -376,20 +375,15 @@ impl<'a, 'r, S: System> Rerun<'a, 'r, S> {
         origin: MessageOrigin,
         expected_checksum: u32,
     ) -> Result<u32, String> {
-        let key = self.state.sent_messages.remove(&origin);
+        let key = self.sent_messages.remove(&origin);
         let sent = key.and_then(|key| Some((key, self.run.cluster.message(key)?)));
-        let key = compare_received(
-            "message",
-            origin,
-            sent,
-            |it| encoding.encode_message(it),
-            expected_checksum,
-        )?;
+        let encode = |message: &_| encoding.encode_message(message);
+        let key = compare_received("message", origin, sent, encode, expected_checksum)?;
         if let Some(receiver) = self.run.cluster.receiver_of(key) {
-            let latest = self.state.latest_arrivals.entry((origin.0, receiver)).or_insert(origin);
+            let latest = self.latest_arrivals.entry((origin.0, receiver)).or_insert(origin);
             *latest = origin.max(*latest);
         }
-        let arrives_again = match &mut self.state.arrivals {
+        let arrives_again = match &mut self.arrivals {
             Arrivals::Repeated => true,
             Arrivals::Known(further) => {
                 let left = further.remove(&origin).and_then(|count| count.checked_sub(1));
@@ -399,7 +393,7 @@ impl<'a, 'r, S: System> Rerun<'a, 'r, S> {
         };
         if arrives_again {
             let copy = self.run.cluster.duplicate_message(key);
-            self.state.sent_messages.extend(copy.map(|copy| (origin, copy)));
+            self.sent_messages.extend(copy.map(|copy| (origin, copy)));
         }
         Ok(key)
     }
@@ -414,7 +408,7 @@ impl<'a, 'r, S: System> Rerun<'a, 'r, S> {
         origin: MessageOrigin,
         expected_checksum: u32,
     ) -> Result<u32, String> {
-        let key = self.state.sent_notices.remove(&origin);
+        let key = self.sent_notices.remove(&origin);
         let sent = key.and_then(|key| match self.run.cluster.recorded_action(key)? {
             RecordedAction::Notice(notice) => Some((key, notice)),
             _ => None,
@@ -431,26 +425,23 @@ impl<'a, 'r, S: System> Rerun<'a, 'r, S> {
         let id = self.run.cluster.process_at(process_index).id;
         let life = Life(self.run.cluster.process_at(process_index).life);
         for event in std::mem::take(self.run.timeline.scheduled()) {
-            let process = &mut self.state.processes[process_index];
+            let process = &mut self.processes[process_index];
             match event {
                 ScheduledEvent::Message(key) => {
-                    self.state.sent_messages.insert((id, life, process.sent_message_count), key);
+                    self.sent_messages.insert((id, life, process.sent_message_count), key);
                     process.sent_message_count += 1;
                 }
                 ScheduledEvent::Action(key) if self.run.cluster.is_answer(key) => {
                     if let Some(answer) = self.run.cluster.carry_out(key, &mut self.run.timeline) {
+                        let is_answer = (S::CLASSIFIER.is_answer)(&answer.reply);
                         self.run.timeline.observers.answer =
-                            if (S::CLASSIFIER.is_answer)(&answer.reply) {
-                                Answer::Serves
-                            } else {
-                                Answer::Refuses
-                            };
+                            if is_answer { Answer::Serves } else { Answer::Refuses };
                         self.run.timeline.see(&self.run.cluster, &answer.to_event());
                     }
                 }
                 ScheduledEvent::Action(key) => match self.run.cluster.recorded_action(key) {
                     Some(RecordedAction::Notice(_)) => {
-                        self.state.sent_notices.insert((id, life, process.sent_notice_count), key);
+                        self.sent_notices.insert((id, life, process.sent_notice_count), key);
                         process.sent_notice_count += 1;
                     }
                     // The recording says when a process learns of an end.
@@ -469,7 +460,7 @@ impl<'a, 'r, S: System> Rerun<'a, 'r, S> {
     /// Returns an error if two processes write the same volume.
     fn note_writers(&mut self, node: NodeId) -> Result<(), String> {
         for (volume, writer) in self.run.cluster.changed_volumes(node) {
-            let first_writer = self.state.writers.entry((node, volume)).or_insert(writer);
+            let first_writer = self.writers.entry((node, volume)).or_insert(writer);
             if *first_writer != writer {
                 return Err(format!(
                     "{writer} writes volume {volume} of {first_writer}, but each process has its own disk"

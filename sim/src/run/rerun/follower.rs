@@ -3,7 +3,7 @@
 //! A target such as `"leader"` depends on the state of the processes. This state follows from their recordings, so each new
 //! part of them is executed again.
 
-use super::execution::{Arrivals, Rerun, RerunState};
+use super::execution::{Arrivals, Rerun};
 use super::steps::recorded_steps;
 use super::{FaultTargets, InjectedFault, RecordedCluster};
 use crate::plan::survey::Survey;
@@ -14,8 +14,8 @@ use crate::scenario::{ChaosKind, Fault, join_mistakes};
 use crate::system::encoding::Encodings;
 use crate::system::{Setup, System};
 use interregnum_core::recorded::Recording;
-use interregnum_core::{LocalTime, ProcessId};
-use std::mem;
+use interregnum_core::{LocalTime, NodeSet, ProcessId};
+use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// A cluster of real processes, as far as its recordings were executed.
@@ -31,12 +31,6 @@ pub trait FollowedCluster {
         injected: &[InjectedFault],
         stopped: &[ProcessId],
     ) -> FaultTargets;
-}
-
-struct Follower<'r, S: System> {
-    run: Run<'r, S>,
-    encodings: &'r Encodings<S::Process>,
-    state: RerunState,
 }
 
 /// Calls `act` with a cluster that starts after the time `start` and that it can follow. `seed` makes the random choices
@@ -57,35 +51,22 @@ pub(crate) fn follow<S: System>(
     // Nothing is judged here.
     run.timeline.observers = Observers::new(Vec::new(), None);
     let has_duplicates = setup.scenario.faults.iter().any(|fault| fault.is(ChaosKind::Duplication));
-    let arrivals = if has_duplicates { Arrivals::Repeated } else { Arrivals::default() };
-    let mut state = Rerun::new(&mut run, encodings, start, arrivals).state;
-    state.goes_on = true;
-    act(&mut Follower { run, encodings, state });
+    let arrivals =
+        if has_duplicates { Arrivals::Repeated } else { Arrivals::Known(BTreeMap::new()) };
+    let mut rerun = Rerun::new(&mut run, encodings, start, arrivals);
+    rerun.goes_on = true;
+    act(&mut rerun);
     Ok(())
 }
 
-impl<'r, S: System> Follower<'r, S> {
-    /// Calls `act` with the execution. A process that panics has also ended in reality; the others keep their roles.
-    fn with_rerun(&mut self, act: impl FnOnce(&mut Rerun<'_, 'r, S>)) {
-        let mut rerun = Rerun {
-            run: &mut self.run,
-            encodings: self.encodings,
-            state: mem::take(&mut self.state),
-        };
-        let _ = catch_unwind(AssertUnwindSafe(|| act(&mut rerun)));
-        self.state = rerun.state;
-    }
-}
-
-impl<S: System> FollowedCluster for Follower<'_, S> {
+/// Panics are ignored. A process that panics has also ended in reality, and the others keep their roles.
+impl<S: System> FollowedCluster for Rerun<'_, '_, S> {
     fn advance(&mut self, recordings: &[Recording]) {
         let recorded =
             RecordedCluster { processes: recordings, faults: &[], calls: &[], seed: 0, bugs: &[] };
         let (steps, _) = recorded_steps(&self.run.view(), recorded);
-        self.with_rerun(|rerun| {
-            // No monitor can cancel this execution.
-            let _ = rerun.execute_steps(steps);
-        });
+        // No monitor can cancel this execution.
+        let _ = catch_unwind(AssertUnwindSafe(|| self.execute_steps(steps)));
     }
 
     fn targets(
@@ -97,11 +78,11 @@ impl<S: System> FollowedCluster for Follower<'_, S> {
         // Recordings do not show the end of a process before it starts again.
         let stopped = stopped.iter().filter_map(|id| self.run.cluster.process_index(*id));
         let stopped: Vec<_> = stopped.collect();
-        self.with_rerun(|rerun| {
+        let _ = catch_unwind(AssertUnwindSafe(|| {
             for process_index in stopped {
-                rerun.end_process(process_index);
+                self.end_process(process_index);
             }
-        });
+        }));
         for injected in injected {
             if let Some(state) = self.run.fault_states.get_mut(injected.fault as usize) {
                 state.affected = injected.targets.resolved(&self.run.cluster);
@@ -111,8 +92,7 @@ impl<S: System> FollowedCluster for Follower<'_, S> {
             return FaultTargets::default();
         };
         let mut rng = self.run.fault_rng(fault);
-        let resolved =
-            self.run.view().resolve_targets_of(kind, interregnum_core::NodeSet::EMPTY, &mut rng);
+        let resolved = self.run.view().resolve_targets_of(kind, NodeSet::EMPTY, &mut rng);
         let peers = kind.peer().map(|peers| self.run.view().resolve(peers, &mut rng).nodes);
         FaultTargets::new(&resolved, peers, &self.run.cluster)
     }

@@ -22,7 +22,7 @@ pub(crate) use follower::follow;
 use super::Run;
 use crate::check::PropertyKind;
 use crate::cluster::event::EventKind;
-use crate::outcome::{Observed, Outcome};
+use crate::outcome::{Observed, Outcome, undeployable_outcome};
 use crate::plan::survey::Survey;
 use crate::record::trace::Recorder;
 use crate::run::monitor::{Cancelled, Monitor};
@@ -90,29 +90,22 @@ pub(crate) fn rerun<'r, S: System>(
 ) -> Result<Outcome, Cancelled> {
     let run = match Run::new(system, setup, Survey::EMPTY, recorded.seed, recorder, monitor) {
         Ok(run) => run,
-        Err(mistakes) => {
-            return Ok(crate::outcome::undeployable_outcome(recorded.seed, &mistakes));
-        }
+        Err(mistakes) => return Ok(undeployable_outcome(recorded.seed, &mistakes)),
     };
+    // Liveness is not judged, and its missed times are removed from the results, because the computer may have been busy.
+    let mut liveness = system.properties();
+    liveness.retain(|property| property.kind == PropertyKind::Liveness);
+    let liveness = Vec::from_iter(liveness.iter().map(|property| property.id));
     let mut lost_message_count = 0;
     let mut outcome = run.run_with(|run| {
         run.cluster.recorded_bugs = recorded.bugs;
+        run.timeline.observers.report.excused.extend(&liveness);
         let observed = execute(run, encodings, recorded, &mut lost_message_count);
-        forget_missed_liveness(run);
+        run.timeline.observers.waived_failures.retain(|id, _| !liveness.contains(id));
         observed
     })?;
     *outcome.counts.entry(EventKind::Dropped.name().to_owned()).or_default() += lost_message_count;
     Ok(outcome)
-}
-
-/// Removes missed times of liveness from the results, because the computer may have been busy.
-fn forget_missed_liveness<S: System>(run: &mut Run<'_, S>) {
-    let properties = run.system.properties();
-    run.timeline.observers.waived_failures.retain(|id, _| {
-        !properties
-            .iter()
-            .any(|property| property.id == *id && property.kind == PropertyKind::Liveness)
-    });
 }
 
 /// Executes all steps, and then the final checks. Ends early if a property fails or a process behaves differently than
@@ -134,7 +127,6 @@ fn execute<S: System>(
     let is_call = |step: &&TimedStep<'_>| matches!(step.step, RecordedStep::Call(..));
     let call_count = steps.iter().filter(is_call).count();
     run.clients.calls_made = vec![u32::try_from(call_count).unwrap_or(u32::MAX)];
-    excuse_liveness(run);
     let further_arrivals = further_arrivals(recorded.processes);
     let mut rerun = Rerun::new(run, encodings, start, Arrivals::Known(further_arrivals));
     rerun.execute_steps(steps)?;
@@ -145,11 +137,4 @@ fn execute<S: System>(
     }
     let has_failed = run.timeline.observers.failure.is_some();
     Ok(if has_failed { Observed::Violated } else { Observed::Held })
-}
-
-/// Prevents that liveness is judged. The computer may have been busy, so no client has waited too long.
-fn excuse_liveness<S: System>(run: &mut Run<'_, S>) {
-    let properties = run.system.properties().into_iter();
-    let liveness = properties.filter(|property| property.kind == PropertyKind::Liveness);
-    run.timeline.observers.report.excused.extend(liveness.map(|property| property.id));
 }

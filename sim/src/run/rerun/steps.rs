@@ -8,7 +8,6 @@ use interregnum_core::{CallId, LocalTime};
 use std::cmp::Reverse;
 use std::iter;
 
-/// One step of the execution.
 pub(super) enum RecordedStep<'a> {
     /// A client makes a call, which has not arrived yet.
     Call(CallId, &'a [u8]),
@@ -22,7 +21,6 @@ pub(super) enum RecordedStep<'a> {
     },
 }
 
-/// A step with its time and its process.
 pub(super) struct TimedStep<'a> {
     pub(super) at: LocalTime,
     /// The index of the process. Faults have none, so for them it is zero.

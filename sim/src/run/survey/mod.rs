@@ -191,11 +191,8 @@ fn time_until_successor(trial: &Outcome, role: &str) -> Option<Span> {
     }
     let next = lane.terms.iter().find(|term| term.from_ns > paused_at)?;
     // A later term may follow from a restart.
-    if trial
-        .scripted
-        .get(1)
-        .is_some_and(|it| it.kind == ChaosKind::Crash.field() && it.at_ns <= Some(next.from_ns))
-    {
+    let restart = trial.scripted.get(1).filter(|it| it.kind == ChaosKind::Crash.field());
+    if restart.is_some_and(|it| it.at_ns <= Some(next.from_ns)) {
         return None;
     }
     Some(Span::millis((next.from_ns - paused_at).div_ceil(1_000_000)))

@@ -54,12 +54,16 @@ pub(crate) enum LinkEffect {
 impl ResolvedFilter {
     /// Returns true if the fault concerns the link between these nodes, in either direction.
     pub(crate) fn has_link(&self, one: NodeId, other: NodeId) -> bool {
+        !self.spared.contains(one) && !self.spared.contains(other) && self.joins(one, other)
+    }
+
+    /// Like [`Self::has_link`], but spared nodes count too.
+    fn joins(&self, one: NodeId, other: NodeId) -> bool {
         let leads = |from, to| {
             self.ends.nodes.contains(from)
                 && self.peers.as_ref().is_none_or(|peers| peers.nodes.contains(to))
         };
-        let is_spared = self.spared.contains(one) || self.spared.contains(other);
-        !is_spared && (leads(one, other) || leads(other, one))
+        leads(one, other) || leads(other, one)
     }
 
     /// Returns true if the fault affects this message, call, answer or notice.
@@ -169,12 +173,8 @@ impl LinkFault {
     /// Returns the ratio if this is a `loss` of this class, on the link between these nodes.
     fn ratio_of_class(&self, class: &str, [one, other]: [NodeId; 2]) -> Option<Ratio> {
         let LinkEffect::Loss(ratio) = self.effect else { return None };
-        let ResolvedFilter { ends, peers, message_class, .. } = &self.filter;
-        let leads = |from, to| {
-            ends.nodes.contains(from) && peers.as_ref().is_none_or(|it| it.nodes.contains(to))
-        };
-        let is_on_link = leads(one, other) || leads(other, one);
-        (message_class.as_deref() == Some(class) && is_on_link).then_some(ratio)
+        let has_class = self.filter.message_class.as_deref() == Some(class);
+        (has_class && self.filter.joins(one, other)).then_some(ratio)
     }
 
     /// Returns the time that a disk operation or a computation of this node takes under the fault.

@@ -13,18 +13,13 @@ mod ordered_links;
 mod queue;
 mod rerun;
 
-use crate::cluster::RealPrograms;
-pub(crate) use ordered_links::OrderedLinks;
-
 use crate::check::View;
-use crate::cluster::CrashedStep;
-use crate::cluster::ReachedAssertion;
 use crate::cluster::clock::{Clock, TrueTime};
 use crate::cluster::event::{Client, DropCause, Event};
 use crate::cluster::rng::{DelayDistribution, RandomSource, SeededRng, is_within};
 use crate::cluster::{
-    Cluster, DiskAccess, DiskDelay, DiskFaultEffect, Endpoint, Miss, Payload, Scheduler,
-    SendOutcome, TraceMark, grow_to,
+    Cluster, CrashedStep, DiskAccess, DiskDelay, DiskFaultEffect, Endpoint, Miss, Payload,
+    ReachedAssertion, RealPrograms, Scheduler, SendOutcome, TraceMark, grow_to,
 };
 use crate::run::observers::Observers;
 use crate::scenario::{ChaosKind, Disks, Network, Ratio, Scenario};
@@ -35,6 +30,7 @@ use std::num::{NonZeroU32, NonZeroU64};
 
 pub(crate) use disk_faults::{DiskEffect, DiskFault};
 pub(crate) use link_faults::{LinkEffect, LinkFault, ResolvedFilter};
+pub(crate) use ordered_links::OrderedLinks;
 pub(crate) use queue::ScheduledEvent;
 use queue::{PackedPair, Queue};
 use rerun::RerunState;
@@ -337,11 +333,8 @@ impl<M: Machine> Scheduler<M> for Timeline<'_, M> {
     #[inline(always)]
     fn after_step(&mut self, cluster: &Cluster<M>, process: ProcessId) {
         if let Some(programs) = self.listening_programs() {
-            programs.follow_step(
-                process.node,
-                self.view(cluster).machine(process),
-                Span::nanos(self.now.0),
-            );
+            let machine = self.view(cluster).machine(process);
+            programs.follow_step(process.node, machine, Span::nanos(self.now.0));
         }
         if self.observers.watches_steps {
             let due_at = |process: usize, timer| {
