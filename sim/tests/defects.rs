@@ -143,6 +143,7 @@ fn a_panic_is_a_violated_property() {
     assert_eq!(outcome.observed, Observed::Panicked("n0: forgot 0".to_owned()));
     let Violation { invariant, what, nodes, at_ns, faults, .. } = violation(&outcome);
     assert_eq!((&**invariant, &**what, &**nodes), ("panic", "n0: forgot 0", &[0][..]));
+    assert!(outcome.events > 0);
     assert!(*at_ns > 7_000_000_000 && faults.len() == 1, "{at_ns} {faults:?}");
     assert_eq!(verdict, Verdict::Failed);
 }

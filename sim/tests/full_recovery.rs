@@ -2,10 +2,9 @@
 //! this promise keeps its verdict.
 
 use crate::small_system::{Small, SmallMachine};
-use crate::support::{callers, prepare};
+use crate::support::{callers, prepare, scenario_of};
 use interregnum_sim::outcome::{Observed, Outcome};
 use interregnum_sim::prelude::*;
-use interregnum_sim::scenario::Scenario;
 use serde_json::{Value, json};
 
 const BOUND: Span = Span::secs(2);
@@ -93,11 +92,8 @@ fn trio(defect: Defect, recovers_fully: bool) -> Small<Node> {
     }
 }
 
-fn run(system: Small<Node>, mut fields: Value, seed: u64) -> Outcome {
-    fields["version"] = json!(1);
-    fields["system"] = json!("small");
-    fields["cluster"] = json!({ "nodes": 3 });
-    prepare(system, &Scenario::from_json(fields).unwrap()).run(seed)
+fn run(system: Small<Node>, fields: Value, seed: u64) -> Outcome {
+    prepare(system, &scenario_of(3, fields)).run(seed)
 }
 
 /// Returns the failure of a system with this defect, if there is one.

@@ -1,7 +1,7 @@
 //! The simulator's treatment of misbehaving machines, and its fingerprints.
 
 use crate::small_system::{Small, SmallMachine};
-use crate::support::{self, trace};
+use crate::support::{self, scenario_of, trace};
 use interregnum_sim::campaign::{SimulatorFailure, run_once};
 use interregnum_sim::outcome::{Observed, Outcome};
 use interregnum_sim::prelude::*;
@@ -18,8 +18,6 @@ enum Behaviour {
     Sends(u8),
     /// Notifies itself without end, while no time passes.
     NotifiesForever,
-    /// Panics at its first timer.
-    Panics,
     /// The machine is correct, but its check panics during a step.
     CheckPanics,
     CheckPanicsAtTheEnd,
@@ -55,7 +53,6 @@ impl Machine for TestMachine {
             Behaviour::Sends(_) | Behaviour::RecoversLate => {}
             Behaviour::CheckPanicsAtTheEnd | Behaviour::WorkloadPanics => {}
             Behaviour::NotifiesForever => return cx.notify(NodePart::MAIN, ()),
-            Behaviour::Panics => panic!("panic in a step"),
             Behaviour::SendsTooMuch => {
                 for _ in 0..5000 {
                     cx.send(other, Vec::new());
@@ -111,30 +108,16 @@ impl Check<TestMachine> for TimerCheck {
     }
 }
 
-/// A workload without clients. It panics if the behaviour says so.
-struct NoClients(Behaviour);
-
-impl Workload<TestMachine> for NoClients {
-    fn clients(&self) -> u32 {
-        0
-    }
-
-    fn begin(&mut self, _: &mut ClientContext<'_, TestMachine>) {
-        assert!(!matches!(self.0, Behaviour::WorkloadPanics), "panic in a workload");
-    }
-
-    fn on_wake(&mut self, _: Client, _: &mut ClientContext<'_, TestMachine>) {}
-
-    fn on_answer(&mut self, _: Client, _: CallId, (): &(), _: &mut ClientContext<'_, TestMachine>) {
-    }
-}
-
 impl SmallMachine for TestMachine {}
 
 fn system(behaviour: Behaviour) -> Small<TestMachine> {
     Small {
         properties: vec![TIMERS_FIRE],
-        workload: Box::new(move |_| Box::new(NoClients(behaviour))),
+        workload: Box::new(move |_| {
+            let clients = matches!(behaviour, Behaviour::WorkloadPanics).into();
+            let call = |_, _: &mut ClientContext<'_, TestMachine>| panic!("panic in a workload");
+            Box::new(ClosedLoop { clients, pause: Span::ZERO, patience: Span::ZERO, call })
+        }),
         checks: Box::new(move |_| {
             vec![Box::new(TimerCheck(PropertyCounts::new(&TIMERS_FIRE), behaviour))]
         }),
@@ -147,23 +130,17 @@ fn system(behaviour: Behaviour) -> Small<TestMachine> {
     }
 }
 
-fn scenario(extra_fields: &[(&str, Value)]) -> Scenario {
-    let mut scenario = json!({
-        "version": 1, "title": "misbehaving", "system": "small", "cluster": { "nodes": 2 },
-        "max_events": 100_000,
-    });
-    for (field, value) in extra_fields {
-        scenario[*field] = value.clone();
-    }
-    serde_json::from_value(scenario).unwrap()
+fn scenario(mut fields: Value) -> Scenario {
+    fields.as_object_mut().unwrap().entry("max_events").or_insert(json!(100_000));
+    scenario_of(2, fields)
 }
 
-fn prepare(behaviour: Behaviour, extra_fields: &[(&str, Value)]) -> Box<dyn PreparedScenario> {
-    support::prepare(system(behaviour), &scenario(extra_fields))
+fn prepare(behaviour: Behaviour, fields: Value) -> Box<dyn PreparedScenario> {
+    support::prepare(system(behaviour), &scenario(fields))
 }
 
-fn run(behaviour: Behaviour, extra_fields: &[(&str, Value)]) -> Outcome {
-    prepare(behaviour, extra_fields).run(7)
+fn run(behaviour: Behaviour, fields: Value) -> Outcome {
+    prepare(behaviour, fields).run(7)
 }
 
 fn inconclusive_reason(outcome: &Outcome) -> &str {
@@ -175,9 +152,9 @@ fn inconclusive_reason(outcome: &Outcome) -> &str {
 
 #[test]
 fn one_different_byte_changes_the_fingerprint() {
-    let one = run(Behaviour::Sends(1), &[]);
-    let same = run(Behaviour::Sends(1), &[]);
-    let other = run(Behaviour::Sends(2), &[]);
+    let one = run(Behaviour::Sends(1), json!({}));
+    let same = run(Behaviour::Sends(1), json!({}));
+    let other = run(Behaviour::Sends(2), json!({}));
     assert_eq!(one, same);
     assert_eq!(one.events, other.events, "the runs differ only in this byte");
     assert_ne!(one.fingerprint, other.fingerprint);
@@ -185,7 +162,7 @@ fn one_different_byte_changes_the_fingerprint() {
 
 #[test]
 fn a_livelock_is_inconclusive_and_explained() {
-    let outcome = run(Behaviour::NotifiesForever, &[]);
+    let outcome = run(Behaviour::NotifiesForever, json!({}));
     let why = inconclusive_reason(&outcome);
     assert!(why.contains("the budget of 100000 events was spent at 0.100000s"), "{why}");
 }
@@ -193,10 +170,10 @@ fn a_livelock_is_inconclusive_and_explained() {
 /// A run must not fail because virtual time ends.
 #[test]
 fn a_run_ends_before_virtual_time_does() {
-    let century = json!("36500d");
-    let long = scenario(&[("duration", century.clone()), ("calm", json!({ "within": century }))]);
+    let long = scenario(json!({ "duration": "36500d", "calm": { "within": "36500d" } }));
     assert!(register(system(Behaviour::Sends(1))).prepare(&long).is_ok());
-    let Err(mistakes) = register(system(Behaviour::RecoversLate)).prepare(&scenario(&[])) else {
+    let Err(mistakes) = register(system(Behaviour::RecoversLate)).prepare(&scenario(json!({})))
+    else {
         panic!()
     };
     let [Mistake { path, message, .. }] = mistakes.as_slice() else { panic!("{mistakes:?}") };
@@ -207,15 +184,8 @@ fn a_run_ends_before_virtual_time_does() {
 #[test]
 fn a_flood_of_messages_is_inconclusive_and_explained() {
     let slow = json!({ "delay": { "min": "1h", "mean": "1h", "max": "1h" } });
-    let outcome = run(Behaviour::SendsTooMuch, &[("network", slow), ("duration", json!("5m"))]);
+    let outcome = run(Behaviour::SendsTooMuch, json!({ "network": slow, "duration": "5m" }));
     assert!(inconclusive_reason(&outcome).contains("messages in flight"));
-}
-
-#[test]
-fn a_panic_of_a_machine_is_an_outcome() {
-    let outcome = run(Behaviour::Panics, &[]);
-    assert_eq!(outcome.observed, Observed::Panicked("n0: panic in a step".to_owned()));
-    assert!(outcome.events > 0);
 }
 
 #[test]
@@ -225,7 +195,7 @@ fn a_panic_of_a_check_or_workload_is_not_blamed_on_the_machine() {
         (Behaviour::CheckPanicsAtTheEnd, "the check of Z1 panicked: panic at the end"),
         (Behaviour::WorkloadPanics, "the workload panicked: panic in a workload"),
     ] {
-        let broken = run_once(&*prepare(behaviour, &[]), 7, &NoMonitor).unwrap_err();
+        let broken = run_once(&*prepare(behaviour, json!({})), 7, &NoMonitor).unwrap_err();
         assert_eq!(broken, SimulatorFailure { seed: 7, what: what.to_owned() });
     }
 }
@@ -240,13 +210,11 @@ impl Monitor for CancelAfter {
     fn is_cancelled(&self) -> bool {
         self.question_count.fetch_add(1, Ordering::Relaxed) >= self.limit
     }
-
-    fn finished(&self, _: &Outcome) {}
 }
 
 #[test]
 fn an_endless_run_is_cancelled_within_few_events() {
-    let endless = prepare(Behaviour::NotifiesForever, &[("max_events", json!(u64::MAX))]);
+    let endless = prepare(Behaviour::NotifiesForever, json!({ "max_events": u64::MAX }));
     let cancel_after = |limit| CancelAfter { question_count: AtomicU64::new(0), limit };
     let Err(Cancelled { at, events }) = endless.run_until(7, &cancel_after(50)) else { panic!() };
     assert!(at.0 == 100_000_000 && (10_000..1_000_000).contains(&events), "{at} {events}");
@@ -254,13 +222,13 @@ fn an_endless_run_is_cancelled_within_few_events() {
     let traced = endless.trace_until(7, &mut |_| lines += 1, &cancel_after(50));
     assert_eq!(traced, Err(Cancelled { at, events }));
     assert!(lines > events);
-    let uncancelled = prepare(Behaviour::Sends(1), &[]);
+    let uncancelled = prepare(Behaviour::Sends(1), json!({}));
     assert_eq!(uncancelled.run_until(7, &cancel_after(u64::MAX)).as_ref(), Ok(&uncancelled.run(7)));
 }
 
 #[test]
 fn unknown_ids_do_no_harm() {
-    let outcome = run(Behaviour::UsesUnknownIds, &[("chaos", json!({ "for": "5s" }))]);
+    let outcome = run(Behaviour::UsesUnknownIds, json!({ "chaos": { "for": "5s" } }));
     assert_eq!(outcome.observed, Observed::Held);
     assert!(outcome.counts["dropped"] > 0);
 }
@@ -271,8 +239,7 @@ fn unknown_ids_do_no_harm() {
 fn removing_a_fault_changes_no_other_random_value() {
     let fault = json!([{ "at": "4s", "for": "100ms", "loss": { "ratio": "100%" } }]);
     let delivery_times = |faults: Value| -> Vec<u64> {
-        let prepared =
-            prepare(Behaviour::Sends(1), &[("faults", faults), ("duration", json!("5s"))]);
+        let prepared = prepare(Behaviour::Sends(1), json!({ "faults": faults, "duration": "5s" }));
         let lines = trace(&*prepared, 7).1.into_iter();
         lines.filter(|line| line.kind == "delivered").map(|line| line.at_ns).collect()
     };

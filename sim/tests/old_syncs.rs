@@ -1,9 +1,8 @@
 //! A sync that outlives its process must not take an error that is meant for the next life.
 
 use crate::small_system::{Small, SmallMachine};
-use crate::support::{prepare, trace};
+use crate::support::{prepare, scenario_of, trace};
 use interregnum_sim::prelude::*;
-use interregnum_sim::scenario::Scenario;
 use serde_json::json;
 
 /// Syncs at these milliseconds after its start. Every sync takes 100 ms.
@@ -42,16 +41,14 @@ impl SmallMachine for Writer {}
 #[test]
 fn a_sync_of_an_earlier_life_leaves_the_error_to_the_present_one() {
     let node = json!({ "node": 0 });
-    let scenario: Scenario = serde_json::from_value(json!({
-        "version": 1, "title": "old syncs", "system": "small", "cluster": { "nodes": 1 },
+    let fields = json!({
         "disks": { "sync": { "min": "100ms", "mean": "100ms" } },
         "faults": [
             { "at": "30ms", "for": "10ms", "crash": { "target": node } },
             { "at": "100ms", "for": "1s", "disk_error": { "target": node, "ratio": "50%", "only": "sync" } },
         ],
-    }))
-    .unwrap();
-    let prepared = prepare(Small::<Writer>::of(()), &scenario);
+    });
+    let prepared = prepare(Small::<Writer>::of(()), &scenario_of(1, fields));
     let mut runs_with_loss = 0;
     for seed in 0..100 {
         let (_, lines) = trace(&*prepared, seed);

@@ -2,10 +2,9 @@
 //! Faults hit the processes that their targets name.
 
 use crate::small_system::{Small, SmallMachine};
-use crate::support::{prepare, trace};
+use crate::support::{prepare, scenario_of, trace};
 use interregnum_sim::outcome::TraceLine;
 use interregnum_sim::prelude::*;
-use interregnum_sim::scenario::Scenario;
 use serde_json::{Value, json};
 
 const WORKER: NodePart = NodePart(1);
@@ -79,13 +78,10 @@ fn system() -> Small<ManagedProcess> {
 
 /// Runs eight seconds with this fault from second 2 to second 6.
 fn run(fault: &Value) -> Vec<TraceLine> {
-    let mut scenario = json!({
-        "version": 1, "title": "Managers", "system": "small", "cluster": { "nodes": 1 },
-        "duration": "8s", "faults": [{ "at": "2s", "for": "4s" }],
-    });
-    let fields = fault.as_object().unwrap().clone();
-    scenario["faults"][0].as_object_mut().unwrap().extend(fields);
-    let scenario: Scenario = serde_json::from_value(scenario).unwrap();
+    let mut fault = fault.clone();
+    fault["at"] = json!("2s");
+    fault["for"] = json!("4s");
+    let scenario = scenario_of(1, json!({ "duration": "8s", "faults": [fault] }));
     let (outcome, lines) = trace(&*prepare(system(), &scenario), 1);
     assert_eq!(outcome.idle_faults, [0_usize; 0]);
     lines

@@ -2,13 +2,12 @@
 //! ignores writes that were never acknowledged.
 
 use crate::small_system::{Small, SmallMachine};
-use crate::support::callers;
+use crate::support::{callers, scenario_of};
 use interregnum_sim::check::CallsAnswered;
 use interregnum_sim::outcome::verdict::{Verdict, VerdictTally, judge};
 use interregnum_sim::outcome::{Observed, Outcome};
 use interregnum_sim::prelude::*;
 use interregnum_sim::registry::load_scenario;
-use interregnum_sim::scenario::Scenario;
 use serde_json::{Value, json};
 
 /// The way in which a server handles a call.
@@ -158,10 +157,7 @@ fn an_unacknowledged_write_need_not_agree() {
 /// fail.
 #[test]
 fn too_few_events_are_inconclusive_but_hide_no_failure() {
-    let expect = json!({
-        "version": 1, "title": "questions", "system": "small", "expect": { "at_least": { "served": 1000000 } },
-    });
-    let scenario: Scenario = serde_json::from_value(expect).unwrap();
+    let scenario = scenario_of(1, json!({ "expect": { "at_least": { "served": 1000000 } } }));
     let mut tally = VerdictTally::new(&scenario);
     for (behaviour, verdict, reason) in [
         (Behaviour::Serves, Verdict::Inconclusive, "too few `served`: "),
@@ -183,10 +179,8 @@ fn too_many_events_are_a_failure() {
     let outcome = run(Behaviour::Serves, &json!([]), 1);
     let served_count = outcome.counts["served"];
     for (limit, is_failed) in [(served_count, false), (served_count - 1, true)] {
-        let expect = json!({
-            "version": 1, "title": "questions", "system": "small", "expect": { "at_most": { "served": limit } },
-        });
-        let judged = judge(&serde_json::from_value(expect).unwrap(), &outcome);
+        let scenario = scenario_of(1, json!({ "expect": { "at_most": { "served": limit } } }));
+        let judged = judge(&scenario, &outcome);
         assert_eq!(judged.verdict == Verdict::Failed, is_failed, "{:?}", judged.reasons);
     }
 }

@@ -1,7 +1,7 @@
 //! Restarts after crashes and power failures, and faults that had no effect.
 
 use crate::small_system::{Small, SmallMachine};
-use crate::support::{CountingCheck, callers, prepare, trace};
+use crate::support::{CountingCheck, callers, prepare, scenario_of, trace};
 use interregnum_sim::outcome::verdict::{Verdict, judge};
 use interregnum_sim::outcome::{Caveat, Observed, Outcome, TraceLine};
 use interregnum_sim::prelude::*;
@@ -54,11 +54,7 @@ fn system() -> Small<Server> {
 }
 
 fn scenario(faults: &Value) -> Scenario {
-    let scenario = json!({
-        "version": 1, "title": "servers", "system": "small", "cluster": { "nodes": 2 },
-        "faults": faults,
-    });
-    serde_json::from_value(scenario).unwrap()
+    scenario_of(2, json!({ "faults": faults }))
 }
 
 fn run(faults: Value) -> (Outcome, Vec<TraceLine>) {

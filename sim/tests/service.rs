@@ -2,12 +2,11 @@
 //! calm phase cuts.
 
 use crate::small_system::{Small, SmallMachine};
-use crate::support::{callers, prepare};
+use crate::support::{callers, prepare, scenario_of};
 use interregnum_sim::outcome::verdict::judge;
 use interregnum_sim::outcome::{Observed, Outcome};
 use interregnum_sim::prelude::*;
 use interregnum_sim::run::latency::Outage;
-use interregnum_sim::scenario::Scenario;
 use serde_json::{Value, json};
 
 /// The node with the data. All others ask it.
@@ -64,11 +63,8 @@ fn store(start_duration: Span) -> Small<Node> {
 
 /// Runs the system. Returns the outcome, and the reasons if the run did not pass.
 fn run(start_duration: Span, faults: &Value, seed: u64) -> (Outcome, Vec<String>) {
-    let scenario = json!({
-        "version": 1, "title": "a store", "system": "small", "cluster": { "nodes": 3 },
-        "faults": faults, "duration": "12s", "expect": { "unserved": "200ms" },
-    });
-    let scenario: Scenario = serde_json::from_value(scenario).unwrap();
+    let fields = json!({ "faults": faults, "duration": "12s", "expect": { "unserved": "200ms" } });
+    let scenario = scenario_of(3, fields);
     let outcome = prepare(store(start_duration), &scenario).run(seed);
     let reasons = judge(&scenario, &outcome).reasons;
     (outcome, reasons)
@@ -169,12 +165,11 @@ fn the_calm_phase_cuts_links_only_after_faults_and_shows_them() {
 #[test]
 fn a_client_that_starves_only_during_the_faults_exceeds_its_limit() {
     for (length, starves) in [("100ms", false), ("3s", true)] {
-        let scenario = Scenario::from_json(json!({
-            "version": 1, "title": "a store", "system": "small", "cluster": { "nodes": 3 },
+        let fields = json!({
             "faults": [{ "at": "1s", "for": length, "pause": { "target": { "node": 1 } } }],
             "expect": { "at_most": { "max_ms_client_waited": 1000 } },
-        }))
-        .unwrap();
+        });
+        let scenario = scenario_of(3, fields);
         let outcome = prepare(store(Span::ZERO), &scenario).run(1);
         let reasons = judge(&scenario, &outcome).reasons.concat();
         assert_eq!(reasons.contains("`max_ms_client_waited` is "), starves, "{reasons}");

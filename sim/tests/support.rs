@@ -4,6 +4,15 @@ use interregnum_sim::outcome::{Outcome, TraceLine};
 use interregnum_sim::prelude::*;
 use interregnum_sim::registry::PreparedScenario;
 use interregnum_sim::scenario::Scenario;
+use serde_json::{Value, json};
+
+/// Returns a scenario of the system `small` with this number of nodes, and with these further fields.
+pub(crate) fn scenario_of(nodes: u8, mut fields: Value) -> Scenario {
+    fields["version"] = json!(1);
+    fields["system"] = json!("small");
+    fields["cluster"] = json!({ "nodes": nodes });
+    Scenario::from_json(fields).unwrap()
+}
 
 pub(crate) fn prepare(system: impl System, scenario: &Scenario) -> Box<dyn PreparedScenario> {
     register(system).prepare(scenario).unwrap_or_else(|mistakes| panic!("{mistakes:?}"))

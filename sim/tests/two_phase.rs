@@ -62,20 +62,15 @@ struct TwoPhase {
 /// The state of a resource manager.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Manager {
-    /// The resource manager works on the transaction.
     Working,
-    /// The resource manager is ready to commit.
     Prepared,
-    /// The resource manager has committed.
     Committed,
-    /// The resource manager has aborted.
     Aborted,
 }
 
 /// The decision of the transaction manager.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Decision {
-    /// There is no decision yet.
     Open,
     /// The transaction commits, and the message is in the pool.
     Commit,
@@ -83,7 +78,6 @@ enum Decision {
     Abort,
 }
 
-/// The state of the model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct State {
     /// The resource managers. Those beyond the number in the model stay in `Working`.

@@ -1,6 +1,7 @@
 //! Tests that each kind of fault has an effect, and that the effect ends with the fault.
 
 use super::{base_scenario, prepare};
+use crate::support::trace;
 use interregnum_sim::outcome::{Observed, Outcome, TraceLine};
 use serde_json::{Value, json};
 
@@ -9,8 +10,7 @@ use serde_json::{Value, json};
 fn run_with(faults: Value) -> (Outcome, Vec<TraceLine>) {
     let mut scenario = base_scenario();
     scenario["faults"] = faults;
-    let mut lines = Vec::new();
-    let outcome = prepare(false, scenario).trace(1, &mut |line| lines.push(line));
+    let (outcome, lines) = trace(&*prepare(false, scenario), 1);
     assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
     assert_eq!(outcome.idle_faults, [0_usize; 0]);
     (outcome, lines)
@@ -170,14 +170,11 @@ fn clocks_are_changed_and_corrected() {
 
 #[test]
 fn a_fault_begins_at_its_seam() {
-    for (side, kind, seam) in [
-        ("after", "crash", "stored"),
-        ("before", "crash", "stored"),
-        ("after", "power_loss", "stored"),
-        ("after", "pause", "stored"),
-    ] {
-        let mut fault =
-            json!({ "at": "1s", "for": "500ms", "when": { "seam": seam, "side": side, "nth": 3 } });
+    for (side, kind) in
+        [("after", "crash"), ("before", "crash"), ("after", "power_loss"), ("after", "pause")]
+    {
+        let when = json!({ "seam": "stored", "side": side, "nth": 3 });
+        let mut fault = json!({ "at": "1s", "for": "500ms", "when": when });
         fault[kind] = json!({ "target": "all" });
         let (_, lines) = run_with(json!([fault]));
         let interrupted = |line: &&TraceLine| matches!(&*line.kind, "crashed" | "paused");

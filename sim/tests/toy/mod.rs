@@ -5,30 +5,28 @@ mod fault_kinds;
 mod host_bugs;
 mod system;
 
-use interregnum_sim::outcome::Observed;
-use interregnum_sim::outcome::TraceLine;
+use crate::support;
+use interregnum_sim::outcome::{Observed, TraceLine};
 use interregnum_sim::registry::PreparedScenario;
-use interregnum_sim::registry::register;
-use interregnum_sim::scenario::Scenario;
+use serde_json::{Value, json};
 use system::ToySystem;
 
-fn prepare(answers_early: bool, scenario: serde_json::Value) -> Box<dyn PreparedScenario> {
+fn prepare(answers_early: bool, scenario: Value) -> Box<dyn PreparedScenario> {
     prepare_system(ToySystem { answers_early, has_one_key: false }, scenario)
 }
 
-fn prepare_system(toy: ToySystem, scenario: serde_json::Value) -> Box<dyn PreparedScenario> {
-    let scenario: Scenario = serde_json::from_value(scenario).unwrap();
-    register(toy).prepare(&scenario).unwrap_or_else(|mistakes| panic!("{mistakes:?}"))
+fn prepare_system(toy: ToySystem, scenario: Value) -> Box<dyn PreparedScenario> {
+    support::prepare(toy, &serde_json::from_value(scenario).unwrap())
 }
 
-fn base_scenario() -> serde_json::Value {
-    serde_json::json!({ "version": 1, "title": "toy", "system": "toy", "cluster": { "nodes": 3 } })
+fn base_scenario() -> Value {
+    json!({ "version": 1, "title": "toy", "system": "toy", "cluster": { "nodes": 3 } })
 }
 
 #[test]
 fn every_listed_fault_has_an_effect_and_no_property_fails() {
     let mut scenario = base_scenario();
-    scenario["faults"] = serde_json::json!([
+    scenario["faults"] = json!([
         { "at": "1s", "for": "200ms", "crash": { "target": { "node": 0, "part": "worker" } } },
         { "at": "2s", "for": "900ms", "pause": { "target": { "node": 1, "part": "worker" } } },
         { "at": "3s", "for": "500ms", "partition": {
@@ -50,14 +48,13 @@ fn every_listed_fault_has_an_effect_and_no_property_fails() {
 
 #[test]
 fn every_fault_of_a_shared_disk_has_an_effect_and_no_property_fails() {
-    let disk = serde_json::json!({ "node": 3 });
-    let whole_disk = serde_json::json!({ "target": disk });
-    let all_operations = serde_json::json!({ "target": disk, "ratio": "100%" });
-    let all_of_one_node =
-        serde_json::json!({ "target": disk, "ratio": "100%", "from": { "node": 1 } });
-    let slow = serde_json::json!({
+    let disk = json!({ "node": 3 });
+    let whole_disk = json!({ "target": disk });
+    let all_operations = json!({ "target": disk, "ratio": "100%" });
+    let all_of_one_node = json!({ "target": disk, "ratio": "100%", "from": { "node": 1 } });
+    let slow = json!({
         "target": disk, "from": { "node": 2 }, "extra": { "min": "20ms", "mean": "30ms" } });
-    let cut_off = serde_json::json!({ "target": disk, "from": { "nodes": [0, 2] } });
+    let cut_off = json!({ "target": disk, "from": { "nodes": [0, 2] } });
     let faults = [
         ("disk_error", all_of_one_node),
         ("slow_disk", slow),
@@ -74,7 +71,7 @@ fn every_fault_of_a_shared_disk_has_an_effect_and_no_property_fails() {
     ];
     let mut scenario = base_scenario();
     let scheduled = (1..).zip(&faults).map(|(second, (kind, what))| {
-        let mut fault = serde_json::json!({ "at": format!("{second}s"), "for": "600ms" });
+        let mut fault = json!({ "at": format!("{second}s"), "for": "600ms" });
         fault[*kind] = what.clone();
         fault
     });
@@ -101,7 +98,7 @@ fn every_fault_of_a_shared_disk_has_an_effect_and_no_property_fails() {
 #[test]
 fn the_watchdog_resets_a_node_whose_worker_is_paused() {
     let mut scenario = base_scenario();
-    scenario["faults"] = serde_json::json!([
+    scenario["faults"] = json!([
         { "at": "2s", "for": "2s", "pause": { "target": { "node": 1, "part": "worker" } } },
     ]);
     let mut resets = 0;
@@ -123,7 +120,7 @@ fn many_more_random_faults_reveal_only_the_planted_bug() {
 
 fn assert_only_the_bug_fails(seeds: std::ops::Range<u64>) {
     let mut scenario = base_scenario();
-    scenario["chaos"] = serde_json::json!({ "for": "10s" });
+    scenario["chaos"] = json!({ "for": "10s" });
     let correct = prepare(false, scenario.clone());
     let faulty = prepare(true, scenario);
     for seed in seeds {
