@@ -4,7 +4,7 @@
 use crate::harness::{A, Recorder, intact};
 use interregnum_core::{
     CallId, Context, DiskImage, DiskOutcome, DiskPlace, DiskSlot, Input, Layered, Layers, Life,
-    LocalTime, Machine, Never, NodeId, NodePart, ProcessId, SlotContent, Span, Window,
+    LocalTime, Machine, NodeId, NodePart, ProcessId, SlotContent, Span, Window, machine,
 };
 use std::num::NonZeroU32;
 use std::ops::Range;
@@ -13,20 +13,15 @@ use std::ops::Range;
 #[derive(Debug, Default)]
 struct Counter(u64);
 
+#[machine]
 impl Machine for Counter {
-    type Config = ();
     type Message = u64;
     type Timer = u64;
     type Record = u64;
     type Ticket = u64;
-    type Call = Never;
     type Reply = u64;
     type Notice = u64;
     type Fact = u64;
-
-    fn boot((): &(), _: &DiskImage<u64>, _: &mut Context<'_, Self>) -> Self {
-        Self::default()
-    }
 
     fn step(&mut self, (): &(), input: Input<Self>, cx: &mut Context<'_, Self>) {
         let Input::Notice { notice, .. } = input else { return };
@@ -59,20 +54,15 @@ type Both = Layers<u64, u64>;
 #[derive(Debug, Default)]
 struct Stack(Counter);
 
+#[machine]
 impl Machine for Stack {
-    type Config = ();
     type Message = Both;
     type Timer = Both;
     type Record = Both;
     type Ticket = Both;
-    type Call = Layers<Never, Never>;
     type Reply = Both;
     type Notice = Both;
     type Fact = Both;
-
-    fn boot((): &(), _: &DiskImage<Both>, _: &mut Context<'_, Self>) -> Self {
-        Self::default()
-    }
 
     fn step(&mut self, (): &(), input: Input<Self>, cx: &mut Context<'_, Self>) {
         if let Ok(input) = Self::inward(input) {

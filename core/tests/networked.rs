@@ -3,30 +3,22 @@
 use crate::harness::{A, Cluster, Envelope, Node};
 use interregnum_core::networked::{DiskRequest, Message, Networked};
 use interregnum_core::{
-    CallId, Context, DiskImage, DiskOutcome, DiskPlace, DiskSlot, Explorable, Input, Machine,
-    Never, NodeId, SharesDisks, SlotContent, StableHash, Volume,
+    CallId, Context, DiskOutcome, DiskPlace, DiskSlot, Explorable, Input, Machine, NodeId,
+    SharesDisks, SlotContent, StableHash, Volume, machine,
 };
 
 const DISK: NodeId = NodeId(1);
 
 /// Writes each call to slot 7 of the disk, reads the slot, and replies with its content.
-#[derive(Clone, Debug, StableHash)]
+#[derive(Clone, Debug, Default, StableHash)]
 struct Scribe;
 
+#[machine]
 impl Machine for Scribe {
-    type Config = ();
-    type Message = Never;
-    type Timer = Never;
     type Record = u8;
     type Ticket = u8;
     type Call = u8;
     type Reply = Option<u8>;
-    type Notice = Never;
-    type Fact = Never;
-
-    fn boot((): &(), _: &DiskImage<u8>, _: &mut Context<'_, Self>) -> Self {
-        Self
-    }
 
     fn step(&mut self, (): &(), input: Input<Self>, cx: &mut Context<'_, Self>) {
         let at = DiskPlace { volume: Volume::Shared(DISK), slot: DiskSlot(7) };
@@ -59,7 +51,7 @@ fn cluster() -> Cluster<Networked<Scribe>> {
 fn write_and_read(
     cluster: &mut Cluster<Networked<Scribe>>,
     call: u8,
-) -> [Envelope<Message<Never, u8, u8>>; 2] {
+) -> [Envelope<Message<(), u8, u8>>; 2] {
     cluster.call(A, CallId(0), call);
     cluster.take_between(A, DISK).try_into().expect("a write and a read")
 }

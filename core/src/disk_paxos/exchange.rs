@@ -169,8 +169,6 @@ impl<V: OpaqueValue> Exchange<V> {
     /// lower ballots, or the unreadable one. The other copy may be the only good one, and a torn write would destroy
     /// it.
     pub(super) fn choose_next_step<R: Rules>(&mut self, rules: &R, phase: Phase) -> ExchangeStep {
-        let last_step =
-            if rules.checks_format_last() { ExchangeStep::CheckFormat } else { ExchangeStep::Done };
         match self.step {
             ExchangeStep::ReadOwn => {
                 let ballots = |copy: Option<Block<V>>| copy.map(|block| (block.bal, block.mbal));
@@ -183,15 +181,19 @@ impl<V: OpaqueValue> Exchange<V> {
                     return ExchangeStep::WriteFirst;
                 }
                 let are_both_lost = self.own_blocks().next().is_none() && !rules.may_miss_blocks();
-                if are_both_lost { ExchangeStep::Idle } else { last_step }
+                if are_both_lost { ExchangeStep::Idle } else { ExchangeStep::CheckFormat }
             }
             ExchangeStep::WriteFirst => {
                 self.switch_copy();
-                if rules.needs_both_copies() { ExchangeStep::WriteSecond } else { last_step }
+                if rules.needs_both_copies() {
+                    ExchangeStep::WriteSecond
+                } else {
+                    ExchangeStep::CheckFormat
+                }
             }
             ExchangeStep::WriteSecond => {
                 self.switch_copy();
-                last_step
+                ExchangeStep::CheckFormat
             }
             ExchangeStep::CheckFormat | ExchangeStep::Done => ExchangeStep::Done,
             ExchangeStep::Idle => ExchangeStep::Idle,
@@ -340,11 +342,6 @@ impl<V: OpaqueValue> Exchange<V> {
         let mut requests =
             RequestBatch { config, number, disk: self.disk, batch, request_count: 0, cx };
         let rules = &config.rules;
-        if matches!(step, ExchangeStep::ReadOwn | ExchangeStep::WriteFirst)
-            && !rules.checks_format_last()
-        {
-            requests.read(DiskOperation::Format);
-        }
         let copy = self.next_copy.unwrap_or(0);
         match step {
             ExchangeStep::ReadOwn => {

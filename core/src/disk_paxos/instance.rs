@@ -54,6 +54,12 @@ impl<V: OpaqueValue> Instance<V> {
         self.exchanges.iter().filter(|exchange| exchange.is_done())
     }
 
+    fn stop_exchanges(&mut self) {
+        for exchange in &mut self.exchanges {
+            exchange.stop();
+        }
+    }
+
     fn raise_highest_ballot(&mut self, ballot: Ballot) {
         self.highest_ballot = self.highest_ballot.max(ballot);
     }
@@ -135,23 +141,11 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
         cx: &mut Context<'_, Self>,
     ) {
         if config.rules.recovers() {
-            self.start_phase(config, number, &mut instance, Phase::Recover, cx);
+            self.start_exchanges(config, number, &mut instance, cx);
         } else {
             self.start_next_ballot(config, number, &mut instance, cx);
         }
         self.undecided.insert(number, instance);
-    }
-
-    fn start_phase(
-        &mut self,
-        config: &Config<R>,
-        number: InstanceNumber,
-        instance: &mut Instance<V>,
-        phase: Phase,
-        cx: &mut Context<'_, Self>,
-    ) {
-        instance.phase = phase;
-        self.start_exchanges(config, number, instance, cx);
     }
 
     /// Starts an exchange with each disk that has not completed one.
@@ -197,7 +191,8 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
         }
         instance.highest_ballot = ballot;
         instance.block = config.rules.prepared_block(instance.block, ballot);
-        self.start_phase(config, number, instance, Phase::Prepare, cx);
+        instance.phase = Phase::Prepare;
+        self.start_exchanges(config, number, instance, cx);
     }
 
     /// Handles the timer of an instance: starts the next ballot, or asks the disks again that have not answered.
@@ -279,10 +274,8 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
     ) {
         let phase = instance.phase;
         let block = instance.block;
-        let exchanges = instance.exchanges.iter_mut();
-        let Some(exchange) = exchanges.into_iter().find(|exchange| exchange.disk == disk) else {
-            return;
-        };
+        let exchange = instance.exchanges.iter_mut().find(|exchange| exchange.disk == disk);
+        let Some(exchange) = exchange else { return };
         let other_ballots = exchange.other_blocks.iter().map(|block| block.mbal);
         if let Some(highest_other) = other_ballots.max()
             && config.rules.must_give_way(phase, block.mbal, highest_other)
@@ -319,13 +312,8 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
     ) {
         cx.probe("disk-paxos/gave-way");
         instance.phase = Phase::Wait;
-        // Only a planted bug keeps exchanges from the previous ballot.
-        let is_kept = |exchange: &Exchange<V>| exchange.is_done() && !config.rules.starts_over();
-        for exchange in &mut instance.exchanges {
-            if !is_kept(exchange) {
-                exchange.stop();
-            }
-        }
+        // No exchange of the previous ballot may count for the next one.
+        instance.stop_exchanges();
         instance.lost_ballot_count = instance.lost_ballot_count.saturating_add(1);
         let backoff = self.timeouts.backoff_in_duel(
             config.settings(),
@@ -373,9 +361,7 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
         if !instance.block.bal.is_none() {
             cx.probe("disk-paxos/recovered");
         }
-        for exchange in &mut instance.exchanges {
-            exchange.stop();
-        }
+        instance.stop_exchanges();
         self.start_next_ballot(config, number, instance, cx);
     }
 
@@ -406,10 +392,9 @@ impl<V: OpaqueValue, R: Rules> DiskPaxos<V, R> {
         let Block { mbal, .. } = instance.block;
         instance.block =
             Block { mbal, bal: mbal, inp: adopted.inp.or(Some(instance.own_proposal)) };
-        for exchange in &mut instance.exchanges {
-            exchange.stop();
-        }
-        self.start_phase(config, number, instance, Phase::Commit, cx);
+        instance.stop_exchanges();
+        instance.phase = Phase::Commit;
+        self.start_exchanges(config, number, instance, cx);
     }
 
     /// Completes phase 2. The instance has decided.

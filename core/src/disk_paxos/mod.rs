@@ -126,17 +126,14 @@ impl<V: OpaqueValue, R: Rules> Machine for DiskPaxos<V, R> {
     type Fact = Never;
 
     fn boot(_: &Config<R>, _: &DiskImage<Record<V>>, _: &mut Context<'_, Self>) -> Self {
-        let undecided = LiteMap::new();
-        let decided = LiteMap::new();
-        let last_batches = LiteMap::new();
         Self {
-            undecided,
-            decided,
+            undecided: LiteMap::new(),
+            decided: LiteMap::new(),
             newest_instance: InstanceNumber::default(),
             latest_query: None,
             has_read_latest: false,
             deferred_proposal: None,
-            last_batches,
+            last_batches: LiteMap::new(),
             last_query: 0,
             timeouts: Timeouts::default(),
             timed_out_query: None,

@@ -90,12 +90,6 @@ pub trait Rules: Clone + Debug + Eq + Hash + Send + Sync + 'static {
         other_ballot > own_ballot
     }
 
-    /// Returns true if a processor that gives way discards its completed exchanges. They would otherwise count for its
-    /// next ballot.
-    fn starts_over(&self) -> bool {
-        true
-    }
-
     /// Returns true if an exchange counts although both copies of some block were unreadable. The content of that block
     /// is unknown.
     fn may_miss_blocks(&self) -> bool {
@@ -105,11 +99,6 @@ pub trait Rules: Clone + Debug + Eq + Hash + Send + Sync + 'static {
     /// Returns true if an exchange with a disk counts, given whether the disk has a format record.
     fn counts_disk(&self, is_formatted: bool) -> bool {
         is_formatted
-    }
-
-    /// Returns true if the format record is read last. This proves that all earlier reads were from the deployed disk.
-    fn checks_format_last(&self) -> bool {
-        true
     }
 
     /// Returns true if the disks with a completed exchange are a majority.

@@ -1,17 +1,17 @@
 //! The candidate: learns the owner of the latest period, asks for the next period when it is due, and leads while it
 //! may.
 
-use super::ElectionProcess;
 use super::config::Config;
 use super::decree_service::DecreeService;
 use super::lapses::Lapses;
 use super::message::{Attempt, Call, Decree, Fact, Message, Reply, Ticket, Timer};
 use super::rules::Rules;
+use super::{Cx, ElectionProcess};
 use crate::behaviour::{IGNORES_SUCCESSORS, NEVER_BACKS_OFF, NEVER_STANDS_ASIDE};
 use crate::starts::{StartCounter, StartNumber};
 use crate::{
-    CallId, Context, Deadline, DiskImage, DiskOutcome, Input, Layered, Layers, LocalTime, Machine,
-    NodeId, ProcessId, StableHash,
+    CallId, Deadline, DiskImage, DiskOutcome, Input, Layered, Layers, LocalTime, Machine, NodeId,
+    ProcessId, StableHash,
 };
 use alloc::vec::Vec;
 use core::fmt;
@@ -53,7 +53,7 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
     pub(super) fn boot(
         config: &Config<D, R>,
         image: &DiskImage<<ElectionProcess<D, R> as Machine>::Record>,
-        cx: &mut Context<'_, ElectionProcess<D, R>>,
+        cx: &mut Cx<'_, D, R>,
     ) -> Self {
         let starts = StartCounter::from_image::<ElectionProcess<D, R>>(image);
         starts.make_durable(image, cx);
@@ -108,7 +108,7 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
         &mut self,
         config: &Config<D, R>,
         input: Input<ElectionProcess<D, R>>,
-        cx: &mut Context<'_, ElectionProcess<D, R>>,
+        cx: &mut Cx<'_, D, R>,
     ) {
         match ElectionProcess::<D, R>::inward(input) {
             Ok(input) => cx.layer(|cx| self.agreement_service.step(&config.below, input, cx)),
@@ -137,12 +137,7 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
     /// A node recognises its own decree by the attempt, not only by the owner. Suppose that it asked for period 5,
     /// restarted, and then learns that it owns period 5. It no longer knows when it asked, so it must not lead in it.
     /// It asks for period 6 instead.
-    fn update_latest(
-        &mut self,
-        config: &Config<D, R>,
-        now: LocalTime,
-        cx: &mut Context<'_, ElectionProcess<D, R>>,
-    ) {
+    fn update_latest(&mut self, config: &Config<D, R>, now: LocalTime, cx: &mut Cx<'_, D, R>) {
         let latest = self.agreement_service.latest();
         if latest.period <= self.latest_decree.period {
             return;
@@ -183,7 +178,7 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
     }
 
     /// Makes the regular check: asks for the next period if this node may, or looks for a newer decree.
-    fn on_timer(&mut self, config: &Config<D, R>, cx: &mut Context<'_, ElectionProcess<D, R>>) {
+    fn on_timer(&mut self, config: &Config<D, R>, cx: &mut Cx<'_, D, R>) {
         cx.arm(Layers::Upper(Timer::Try), config.look);
         if !self.starts.durable || !self.starts.known {
             return;
@@ -211,12 +206,7 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
 
     /// Lets a node other than the owner wait for a random part of a grant. A longer wait would delay the next leader more than
     /// a period does.
-    fn back_off(
-        &mut self,
-        config: &Config<D, R>,
-        now: LocalTime,
-        cx: &mut Context<'_, ElectionProcess<D, R>>,
-    ) {
+    fn back_off(&mut self, config: &Config<D, R>, now: LocalTime, cx: &mut Cx<'_, D, R>) {
         const PARTS: NonZeroU32 = NonZeroU32::new(1_000).unwrap();
         let pause = config.terms.grant.mul_div_floor(cx.pick(PARTS).into(), PARTS.get().into());
         self.others_may_ask_from = self.others_may_ask_from.max(Deadline::after(now, pause));
@@ -224,12 +214,7 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
 
     /// Asks for the next period. A repeated request has the same attempt number, and its time counts from the first
     /// request, because the answer may belong to that one.
-    fn propose_next(
-        &mut self,
-        config: &Config<D, R>,
-        now: LocalTime,
-        cx: &mut Context<'_, ElectionProcess<D, R>>,
-    ) {
+    fn propose_next(&mut self, config: &Config<D, R>, now: LocalTime, cx: &mut Cx<'_, D, R>) {
         let period = self.latest_decree.period + 1;
         let until = Deadline::after(now, config.rules.hold_duration(&config.terms));
         let previous_request =
@@ -261,12 +246,7 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
     }
 
     /// Acts on the resource for a client, if this node leads.
-    fn on_act(
-        &mut self,
-        config: &Config<D, R>,
-        call: CallId,
-        cx: &mut Context<'_, ElectionProcess<D, R>>,
-    ) {
+    fn on_act(&mut self, config: &Config<D, R>, call: CallId, cx: &mut Cx<'_, D, R>) {
         let now = cx.now();
         if self.leads(config, cx.me().node, now) {
             let period = self.latest_decree.period;
@@ -291,7 +271,7 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
         config: &Config<D, R>,
         from: ProcessId,
         message: Message,
-        cx: &mut Context<'_, ElectionProcess<D, R>>,
+        cx: &mut Cx<'_, D, R>,
     ) {
         match message {
             Message::Propose(next) => {

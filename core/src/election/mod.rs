@@ -65,6 +65,8 @@ pub const PROBES: &[&str] = &[
 /// The process that is the resource by default, on node 0.
 pub const RESOURCE: ProcessId = ProcessId { node: crate::NodeId(0), part: NodePart(1) };
 
+type Cx<'h, D, R> = Context<'h, ElectionProcess<D, R>>;
+
 /// A process of a node.
 #[derive(Clone, Debug)]
 pub enum ElectionProcess<D: DecreeService, R: Rules> {

@@ -6,15 +6,13 @@
 //! Acts take effect in the order of their arrival. An act that waits for a slow disk is not refused because a later period
 //! arrives meanwhile. Otherwise a leader that renews faster than the disk writes would never act.
 
-use super::ElectionProcess;
 use super::decree_service::DecreeService;
 use super::message::{Message, PendingAct, Record, Ticket};
 use super::rules::Rules;
+use super::{Cx, ElectionProcess};
 use crate::behaviour::REFUSES_WAITING_ACT;
 use crate::copies::{self, FoundCopies, MirroredRecord};
-use crate::{
-    Context, DiskImage, DiskOutcome, DiskPlace, Input, Layers, Machine, StableHash, Volume,
-};
+use crate::{DiskImage, DiskOutcome, DiskPlace, Input, Layers, Machine, StableHash, Volume};
 use alloc::vec::Vec;
 
 /// The place of the first copy. The second copy is in the next slot.
@@ -40,7 +38,7 @@ impl Resource {
     pub(super) fn boot<D: DecreeService, R: Rules>(
         rules: &R,
         image: &DiskImage<<ElectionProcess<D, R> as Machine>::Record>,
-        cx: &mut Context<'_, ElectionProcess<D, R>>,
+        cx: &mut Cx<'_, D, R>,
     ) -> Self {
         cx.sync(VOLUME, Layers::Upper(Ticket::Found));
         let period_in = |record: &<ElectionProcess<D, R> as Machine>::Record| match record {
@@ -71,7 +69,7 @@ impl Resource {
         &mut self,
         rules: &R,
         input: Input<ElectionProcess<D, R>>,
-        cx: &mut Context<'_, ElectionProcess<D, R>>,
+        cx: &mut Cx<'_, D, R>,
     ) {
         match input {
             Input::Message { from, message: Layers::Upper(Message::Act { period, call }) } => {
@@ -105,11 +103,7 @@ impl Resource {
     }
 
     /// Answers the acts whose period is durable, and starts to store a higher period.
-    fn process_acts<D: DecreeService, R: Rules>(
-        &mut self,
-        rules: &R,
-        cx: &mut Context<'_, ElectionProcess<D, R>>,
-    ) {
+    fn process_acts<D: DecreeService, R: Rules>(&mut self, rules: &R, cx: &mut Cx<'_, D, R>) {
         if !self.is_ready {
             return;
         }
@@ -135,11 +129,7 @@ impl Resource {
 }
 
 /// Writes one copy of the highest period, and requests a sync.
-fn write_copy<D: DecreeService, R: Rules>(
-    copy: u8,
-    period: u64,
-    cx: &mut Context<'_, ElectionProcess<D, R>>,
-) {
+fn write_copy<D: DecreeService, R: Rules>(copy: u8, period: u64, cx: &mut Cx<'_, D, R>) {
     cx.write(FIRST_COPY.offset(u64::from(copy)), Layers::Upper(Record::Seen(period)));
     cx.sync(VOLUME, Layers::Upper(Ticket::Seen));
 }

@@ -8,8 +8,8 @@ use super::message::{
     StopReason, Timer, Wish, WishNumber,
 };
 use super::rules::Rules;
-use super::{Config, LeadershipProcess, RoleLog, SERVICE};
-use crate::{CallId, Context, Deadline, Input, Layers, LocalTime, Span, StableHash, Window};
+use super::{Config, Cx, LeadershipProcess, RoleLog, SERVICE};
+use crate::{CallId, Deadline, Input, Layers, LocalTime, Span, StableHash, Window};
 use alloc::vec::Vec;
 use core::fmt;
 use litemap::LiteMap;
@@ -57,7 +57,7 @@ impl Period {
 impl<N: RoleKey> Client<N> {
     pub(super) fn boot<R: Rules, L: RoleLog<R, N>>(
         config: &Config<R>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) -> Self {
         let mut client = Self { roles: LiteMap::new(), watches: LiteMap::new(), status_version: 0 };
         client.on_beat(config, cx);
@@ -88,7 +88,7 @@ impl<N: RoleKey> Client<N> {
         &mut self,
         config: &Config<R>,
         input: Input<LeadershipProcess<R, N, L>>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         match input {
             Input::Timer(Layers::Upper(Timer::Beat)) => self.on_beat(config, cx),
@@ -132,17 +132,14 @@ impl<N: RoleKey> Client<N> {
     fn on_beat<R: Rules, L: RoleLog<R, N>>(
         &mut self,
         config: &Config<R>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         cx.arm(Layers::Upper(Timer::Beat), Window::exactly(config.terms.beat));
         self.send_status(cx);
     }
 
     /// Ends leadership whose deadline or period has passed, and sends the current status to the service.
-    fn send_status<R: Rules, L: RoleLog<R, N>>(
-        &mut self,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
-    ) {
+    fn send_status<R: Rules, L: RoleLog<R, N>>(&mut self, cx: &mut Cx<'_, R, N, L>) {
         let now = cx.now();
         for (id, role_state) in &mut self.roles {
             if role_state.leadership.is_some_and(|(_, until)| until.is_passed(now)) {
@@ -162,7 +159,7 @@ impl<N: RoleKey> Client<N> {
         config: &Config<R>,
         id: CallId,
         call: Call<N>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         match call {
             Call::Want { role, priority } => {
@@ -214,7 +211,7 @@ impl<N: RoleKey> Client<N> {
         &mut self,
         role: N,
         priority: Priority,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         self.roles.entry(role).or_default().set_wish(Some(priority), cx);
         self.send_status(cx);
@@ -224,7 +221,7 @@ impl<N: RoleKey> Client<N> {
     pub(super) fn step_aside<R: Rules, L: RoleLog<R, N>>(
         &mut self,
         role: N,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         let role_state = self.roles.entry(role).or_default();
         let priority = role_state.wish.wants;
@@ -234,10 +231,7 @@ impl<N: RoleKey> Client<N> {
     }
 
     /// Leaves all roles, because the process stops. The calls that wait for one end with it.
-    pub(super) fn leave_for_good<R: Rules, L: RoleLog<R, N>>(
-        &mut self,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
-    ) {
+    pub(super) fn leave_for_good<R: Rules, L: RoleLog<R, N>>(&mut self, cx: &mut Cx<'_, R, N, L>) {
         for (role, role_state) in &mut self.roles {
             role_state.set_wish(None, cx);
             role_state.stop_leading(*role, StopReason::Left, cx);
@@ -254,7 +248,7 @@ impl<N: RoleKey> Client<N> {
         priority: Priority,
         period: Option<Span>,
         id: CallId,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         let now = cx.now();
         let role_state = self.roles.entry(role).or_default();
@@ -286,7 +280,7 @@ impl<N: RoleKey> Client<N> {
         id: N,
         epoch: Epoch,
         until: Deadline,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         let role_state = self.roles.entry(id).or_default();
         if config.rules.is_left(epoch, role_state.wish.left) {
@@ -331,7 +325,7 @@ impl RoleState {
     fn set_wish<R: Rules, N: RoleKey, L: RoleLog<R, N>>(
         &mut self,
         priority: Option<Priority>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         let nth = self.wish.number.nth + 1;
         self.wish.wants = priority;
@@ -368,7 +362,7 @@ impl RoleState {
         &mut self,
         role: N,
         now: LocalTime,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         if self.period.is_over(now) {
             self.period = Period::Endless;
@@ -382,7 +376,7 @@ impl RoleState {
         &mut self,
         role: N,
         reason: StopReason,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         if let Some((epoch, _)) = self.leadership.take() {
             self.wish.left = epoch;

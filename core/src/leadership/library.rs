@@ -4,7 +4,7 @@
 //! and both crash together. They share one timer, because both check their state at the same interval.
 
 use super::message::{Message, Notice, Priority, RoleId, RoleKey};
-use super::{Client, Config, LeadershipProcess, Log, RoleLog, Rules, SERVICE, STORE, Service};
+use super::{Client, Config, Cx, LeadershipProcess, Log, RoleLog, Rules, SERVICE, STORE, Service};
 use crate::{Context, DiskImage, Effect, Host, Input, Layers, Machine, NodePart, StableHash};
 use alloc::collections::VecDeque;
 
@@ -25,7 +25,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Library<R, N, L> {
     pub(super) fn boot(
         config: &Config<R>,
         image: &DiskImage<<LeadershipProcess<R, N, L> as Machine>::Record>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) -> Self {
         let mut notices = Notices::new();
         let client = collect_notices(&mut notices, cx, |cx| Client::boot(config, cx));
@@ -41,27 +41,18 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Library<R, N, L> {
         config: &Config<R>,
         role: N,
         priority: Priority,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         self.run(config, cx, |library, cx| library.client.want(role, priority, cx));
     }
 
     /// Gives up a role, and waits for it again after the clients that wait now.
-    pub(crate) fn step_aside(
-        &mut self,
-        config: &Config<R>,
-        role: N,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
-    ) {
+    pub(crate) fn step_aside(&mut self, config: &Config<R>, role: N, cx: &mut Cx<'_, R, N, L>) {
         self.run(config, cx, |library, cx| library.client.step_aside(role, cx));
     }
 
     /// Leaves all roles, and halts once the log knows that.
-    pub(crate) fn begin_to_stop(
-        &mut self,
-        config: &Config<R>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
-    ) {
+    pub(crate) fn begin_to_stop(&mut self, config: &Config<R>, cx: &mut Cx<'_, R, N, L>) {
         self.run(config, cx, |library, cx| library.client.leave_for_good(cx));
         self.run(config, cx, |library, cx| library.service.begin_to_stop(config, cx));
     }
@@ -82,7 +73,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Library<R, N, L> {
         &mut self,
         config: &Config<R>,
         input: Input<LeadershipProcess<R, N, L>>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         match input {
             // The client runs first, so that the service knows its current status.
@@ -109,8 +100,8 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Library<R, N, L> {
     fn run(
         &mut self,
         config: &Config<R>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
-        action: impl FnOnce(&mut Self, &mut Context<'_, LeadershipProcess<R, N, L>>),
+        cx: &mut Cx<'_, R, N, L>,
+        action: impl FnOnce(&mut Self, &mut Cx<'_, R, N, L>),
     ) {
         let mut notices = Notices::new();
         collect_notices(&mut notices, cx, |cx| action(self, cx));
@@ -118,12 +109,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Library<R, N, L> {
     }
 
     /// Delivers all notices between client and service, including those that are sent in response.
-    fn deliver(
-        &mut self,
-        config: &Config<R>,
-        mut notices: Notices<N>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
-    ) {
+    fn deliver(&mut self, config: &Config<R>, mut notices: Notices<N>, cx: &mut Cx<'_, R, N, L>) {
         while let Some((to, notice)) = notices.pop_front() {
             let notice = Layers::Upper(notice);
             collect_notices(&mut notices, cx, |cx| {
@@ -140,8 +126,8 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Library<R, N, L> {
 /// Runs the client or the service with `run`, and collects the notices that it sends.
 fn collect_notices<R: Rules, N: RoleKey, L: RoleLog<R, N>, T>(
     notices: &mut Notices<N>,
-    cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
-    run: impl FnOnce(&mut Context<'_, LeadershipProcess<R, N, L>>) -> T,
+    cx: &mut Cx<'_, R, N, L>,
+    run: impl FnOnce(&mut Cx<'_, R, N, L>) -> T,
 ) -> T {
     let me = cx.me();
     run(&mut Context::new(me, &mut NoticeCollector { host: cx.host(), notices }))

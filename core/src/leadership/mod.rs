@@ -98,6 +98,8 @@ pub const SERVICE: NodePart = NodePart::MAIN;
 /// The process of a node that runs the store. All later processes are clients.
 pub const STORE: NodePart = NodePart(1);
 
+type Cx<'h, R, N, L> = Context<'h, LeadershipProcess<R, N, L>>;
+
 /// A process of a node.
 #[derive(Clone, Debug, StableHash)]
 pub enum LeadershipProcess<R: Rules, N: RoleKey = RoleId, L = Log<R, N>> {

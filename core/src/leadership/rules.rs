@@ -36,11 +36,6 @@ pub trait Rules: AppData {
         has_time_passed
     }
 
-    /// Returns true if a session whose time has passed ends for good, so that a late renewal does not continue it.
-    fn ends_lapsed(&self) -> bool {
-        true
-    }
-
     /// Returns true if the role of a silent client may be freed. `has_deadline_passed` is true if the client can no
     /// longer act, because its last deadline has passed.
     fn may_give_back(&self, has_deadline_passed: bool) -> bool {

@@ -24,14 +24,14 @@ use super::message::{
 };
 use super::roles::{Role, Roles};
 use super::rules::Rules;
-use super::{Config, LeadershipProcess, Log, RoleLog, SERVICE};
+use super::{Config, Cx, LeadershipProcess, Log, RoleLog, SERVICE};
 use crate::behaviour::{KEEPS_WITHDRAWN_WISH, NO_BACKLOG, REPEATS_ALL_WISHES};
 use crate::consensus::ProposeError;
 use crate::leadership::service::sessions::Renewal;
 use crate::starts::StartCounter;
 use crate::{
-    CallId, Context, Deadline, DiskImage, DiskOutcome, Fingerprint, Input, Layered, Layers, Life,
-    LocalTime, Machine, NodeId, NodePart, NodeSet, ProcessId, StableHash, Window,
+    CallId, Deadline, DiskImage, DiskOutcome, Fingerprint, Input, Layered, Layers, Life, LocalTime,
+    Machine, NodeId, NodePart, NodeSet, ProcessId, StableHash, Window,
 };
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
@@ -106,7 +106,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
     pub(super) fn boot(
         config: &Config<R>,
         image: &DiskImage<<LeadershipProcess<R, N, L> as Machine>::Record>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) -> Self {
         let starts = StartCounter::from_image::<LeadershipProcess<R, N, L>>(image);
         starts.make_durable(image, cx);
@@ -148,7 +148,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         &mut self,
         config: &Config<R>,
         input: Input<LeadershipProcess<R, N, L>>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         match LeadershipProcess::<R, N, L>::inward(input) {
             Ok(input) => self.step_log(config, input, cx),
@@ -204,11 +204,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         }
     }
 
-    pub(super) fn begin_to_stop(
-        &mut self,
-        config: &Config<R>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
-    ) {
+    pub(super) fn begin_to_stop(&mut self, config: &Config<R>, cx: &mut Cx<'_, R, N, L>) {
         self.is_stopping = true;
         self.stop_if_free(config, cx);
     }
@@ -216,11 +212,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
     /// Ends the session, hands the log over and halts, once no client of this node leads a role or waits for one.
     ///
     /// No client relies on the session then. If it stayed open, the next start might have to wait for its expiry.
-    fn stop_if_free(
-        &mut self,
-        config: &Config<R>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
-    ) {
+    fn stop_if_free(&mut self, config: &Config<R>, cx: &mut Cx<'_, R, N, L>) {
         let node = cx.me().node;
         let is_in_use = |role: &Role| {
             role.holder.is_some_and(|holder| holder.client.node == node)
@@ -241,12 +233,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         cx.layer(|cx| self.log.on_stop_request(&config.log, cx));
     }
 
-    fn step_log(
-        &mut self,
-        config: &Config<R>,
-        input: Input<L>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
-    ) {
+    fn step_log(&mut self, config: &Config<R>, input: Input<L>, cx: &mut Cx<'_, R, N, L>) {
         let applied_before = self.log.applied();
         let leader_before = self.log.leader_hint(&config.log);
         cx.layer(|cx| self.log.step(&config.log, input, cx));
@@ -270,7 +257,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         call: CallId,
         role: N,
         to: NodeId,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         let Some(&Role { epoch, holder: Some(_), .. }) = self.log.app().role(role) else {
             return cx.reply(call, Layers::Upper(Reply::NotLeader));
@@ -285,7 +272,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         config: &Config<R>,
         from: NodePart,
         status: Status<N>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         let silent_from = Deadline::after(cx.now(), config.terms.silence());
         let state = client_state(&mut self.clients, from, silent_from);
@@ -313,7 +300,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         config: &Config<R>,
         part: NodePart,
         life: Life,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         let silent_from = Deadline::after(cx.now(), config.terms.silence());
         let state = client_state(&mut self.clients, part, silent_from);
@@ -330,7 +317,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
     }
 
     /// Handles new entries of the log that concern this node's session, or the roles that are led or watched here.
-    fn on_applied(&mut self, config: &Config<R>, cx: &mut Context<'_, LeadershipProcess<R, N, L>>) {
+    fn on_applied(&mut self, config: &Config<R>, cx: &mut Cx<'_, R, N, L>) {
         let me = cx.me().node;
         let now = cx.now();
         let had_session = self.session_until.is_some();
@@ -357,11 +344,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
 
     /// Renews this node's session, proposes to expire those of failed nodes, and reconciles all roles. This happens
     /// regularly, and when the log has a new leader.
-    fn reconcile_all(
-        &mut self,
-        config: &Config<R>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
-    ) {
+    fn reconcile_all(&mut self, config: &Config<R>, cx: &mut Cx<'_, R, N, L>) {
         let me = cx.me().node;
         let now = cx.now();
         let mut changes = Vec::new();
@@ -389,7 +372,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         &mut self,
         config: &Config<R>,
         roles: BTreeSet<N>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         let now = cx.now();
         // Without a guaranteed session, no client of this node may lead, so none is informed or proposed.
@@ -427,7 +410,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         until: Deadline,
         now: LocalTime,
         changes: &mut Vec<Change<N>>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         let Some(role) = self.log.app().role(id) else { return };
         let is_repeated = self.last_reconciled.get(&id) == Some(&(role.epoch, role.moves_to));
@@ -573,11 +556,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         self.last_reconciled.retain(|id, _| table.role(*id).is_some());
     }
 
-    fn notify_watchers(
-        &mut self,
-        config: &Config<R>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
-    ) {
+    fn notify_watchers(&mut self, config: &Config<R>, cx: &mut Cx<'_, R, N, L>) {
         for (part, state) in self.clients.iter_mut() {
             Self::notify_watcher(config, self.log.app(), *part, state, cx);
         }
@@ -590,7 +569,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         table: &Roles<R, N>,
         part: NodePart,
         state: &mut ClientState<N>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         let life = state.status.life;
         state.status.watches.retain(|&(id, after)| {
@@ -603,12 +582,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
     }
 
     /// Sends a change at once, or leaves it to the outbox.
-    fn propose(
-        &mut self,
-        config: &Config<R>,
-        change: Change<N>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
-    ) {
+    fn propose(&mut self, config: &Config<R>, change: Change<N>, cx: &mut Cx<'_, R, N, L>) {
         if !(Self::paces_changes(config, cx) && self.outbox.add(change)) {
             self.send_change(config, change, false, cx);
         }
@@ -620,7 +594,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         config: &Config<R>,
         change: Change<N>,
         is_repetition: bool,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         let command = Command { rules: config.rules.clone(), change };
         let result = self.propose_to_log(config, &command, cx);
@@ -665,7 +639,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
     }
 
     /// Returns false in a search, which delays and loses each message in all ways anyway, and with the planted bug.
-    fn paces_changes(config: &Config<R>, cx: &mut Context<'_, LeadershipProcess<R, N, L>>) -> bool {
+    fn paces_changes(config: &Config<R>, cx: &mut Cx<'_, R, N, L>) -> bool {
         !config.log.is_searched && !cx.has_bug(REPEATS_ALL_WISHES)
     }
 
@@ -678,7 +652,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         &mut self,
         config: &Config<R>,
         command: &Command<R, N>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) -> Result<(), ProposeError> {
         if self.log.is_in_progress(command)
             || self.is_applied_renewal(command.change) && Self::paces_changes(config, cx)
@@ -704,11 +678,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
     }
 
     /// Proposes waiting changes until the log is full. A node that no longer leads the log drops them.
-    fn propose_backlog(
-        &mut self,
-        config: &Config<R>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
-    ) {
+    fn propose_backlog(&mut self, config: &Config<R>, cx: &mut Cx<'_, R, N, L>) {
         while let Some(change) = self.backlog.next() {
             let command = Command { rules: config.rules.clone(), change };
             if !self.is_void(config, change, cx)
@@ -722,12 +692,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
     }
 
     /// Since this service asked for one of its home roles, its session may have lapsed or its clients ended.
-    fn is_void(
-        &mut self,
-        config: &Config<R>,
-        change: Change<N>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
-    ) -> bool {
+    fn is_void(&mut self, config: &Config<R>, change: Change<N>, cx: &mut Cx<'_, R, N, L>) -> bool {
         matches!(change, Change::Move { to, goes_home: true, .. } if to == cx.me().node)
             && !self.home_moves(config, cx.me().node, cx.now()).contains(&change)
     }
@@ -753,7 +718,7 @@ fn send_proposal<R: Rules, N: RoleKey, L: RoleLog<R, N>>(
     node: NodeId,
     command: Command<R, N>,
     route: Route,
-    cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+    cx: &mut Cx<'_, R, N, L>,
 ) {
     let to = ProcessId { node, part: SERVICE };
     cx.send(to, Layers::Upper(Message::Propose { command, pass_on: route == Route::ViaFollower }));

@@ -7,10 +7,10 @@
 
 use super::message::{Epoch, Message, Record, RoleId, RoleKey, Ticket};
 use super::rules::Rules;
-use super::{Config, LeadershipProcess, RoleLog};
+use super::{Config, Cx, LeadershipProcess, RoleLog};
 use crate::{
-    Context, DiskImage, DiskOutcome, DiskPlace, DiskSlot, Input, Layers, Machine, SlotContent,
-    StableHash, Volume,
+    DiskImage, DiskOutcome, DiskPlace, DiskSlot, Input, Layers, Machine, SlotContent, StableHash,
+    Volume,
 };
 use alloc::collections::BTreeMap;
 
@@ -34,7 +34,7 @@ impl<N: RoleKey> Store<N> {
     pub(super) fn boot<R: Rules, L: RoleLog<R, N>>(
         config: &Config<R>,
         image: &DiskImage<<LeadershipProcess<R, N, L> as Machine>::Record>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) -> Self {
         let mut store = Self { seen: BTreeMap::new(), free: DiskSlot(0), ready: false };
         for (slot, content) in image.range(volume::<R, N, L>(), 0..u64::MAX) {
@@ -62,7 +62,7 @@ impl<N: RoleKey> Store<N> {
         &mut self,
         config: &Config<R>,
         input: Input<LeadershipProcess<R, N, L>>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         match input {
             Input::Message { from, message: Layers::Upper(Message::Act { role, epoch, call }) } => {
@@ -99,7 +99,7 @@ impl<N: RoleKey> Store<N> {
         &mut self,
         config: &Config<R>,
         ticket: Ticket<N>,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         match ticket {
             Ticket::Found => self.ready = true,

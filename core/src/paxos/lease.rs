@@ -134,10 +134,9 @@ impl<A: App, R: Rules> Paxos<A, R> {
         let (Role::Leader(leader), Some(lease)) = (&mut self.role, config.settings().lease) else {
             return;
         };
-        let heartbeats = leader.heartbeats.iter_mut().flatten();
-        let Some(heartbeat) = heartbeats
-            .into_iter()
-            .find(|heartbeat| config.rules.counts_grant(heartbeat.sequence, sequence))
+        let mut heartbeats = leader.heartbeats.iter_mut().flatten();
+        let Some(heartbeat) =
+            heartbeats.find(|heartbeat| config.rules.counts_grant(heartbeat.sequence, sequence))
         else {
             return cx.probe("paxos/stale-grant-of-earlier-heartbeat");
         };

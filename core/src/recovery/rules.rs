@@ -205,12 +205,6 @@ pub trait ManagerRules {
         is_due
     }
 
-    /// Returns true if the director takes the ranks of slow nodes away. `is_due` is true if a step would be much faster without
-    /// them, and that has been so for long enough.
-    fn replaces_slow_nodes(&self, is_due: bool) -> bool {
-        is_due
-    }
-
     /// Returns true if a service leaves the epoch when the process of its library ends.
     fn watches_library(&self) -> bool {
         true

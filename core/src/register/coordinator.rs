@@ -56,16 +56,12 @@ struct Answers<V> {
 }
 
 impl<V: OpaqueValue> Answers<V> {
-    const fn none() -> Self {
-        let received = ReplyCount::NONE;
-        let accepted = ReplyCount::NONE;
-        Self {
-            received,
-            accepted,
-            newest_state: BlockState::NOTHING,
-            highest_timestamp: Timestamp::NONE,
-        }
-    }
+    const NONE: Self = Self {
+        received: ReplyCount::NONE,
+        accepted: ReplyCount::NONE,
+        newest_state: BlockState::NOTHING,
+        highest_timestamp: Timestamp::NONE,
+    };
 
     /// Counts an answer. Only bricks with the newest value count for a read. So if the answer contains a newer value,
     /// the count starts again from zero.
@@ -111,13 +107,12 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
         };
         // `start_round` replaces this round by a new one.
         let round = Round { restart: self.starts.current, number: 0 };
-        let answers = Answers::none();
         self.operations.push(Operation {
             id,
             call,
             phase,
             round,
-            answers,
+            answers: Answers::NONE,
             try_count: 0,
             unsettled_count: 0,
         });
@@ -159,7 +154,7 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
         let Some(operation) = operation else { return };
         operation.phase = phase;
         operation.round = round;
-        operation.answers = Answers::none();
+        operation.answers = Answers::NONE;
         self.send_requests(config, id, cx);
     }
 
@@ -295,7 +290,7 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
     }
 
     pub(super) fn on_retry_timer(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
-        let calls: Vec<_> = self.calls_in_progress().collect();
+        let calls: Vec<_> = self.operations.iter().map(|operation| operation.id).collect();
         for id in calls {
             self.retry_operation(config, id, cx);
         }

@@ -258,9 +258,4 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
     pub const fn slowdown(&self) -> u32 {
         self.timeouts.factor
     }
-
-    /// Returns the calls in progress.
-    pub(crate) fn calls_in_progress(&self) -> impl Iterator<Item = CallId> {
-        self.operations.iter().map(|operation| operation.id)
-    }
 }

@@ -5,9 +5,9 @@ use super::{SeenSession, Service};
 use crate::behaviour::{Adaptation, FIXED_TIMING};
 use crate::leadership::message::{Change, RoleKey, SessionId, Ticket};
 use crate::leadership::rules::Rules;
-use crate::leadership::{Config, LeadershipProcess, RoleLog};
+use crate::leadership::{Config, Cx, RoleLog};
 use crate::starts::StartNumber;
-use crate::{Context, Deadline, Layers, LocalTime, NodeId};
+use crate::{Deadline, Layers, LocalTime, NodeId};
 use alloc::vec::Vec;
 
 /// Whether the time for a renewal has come.
@@ -96,7 +96,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         // This node may be able to send, but not to receive. It then learns of no renewal, and must not go on renewing: its
         // clients would keep their roles without knowing of them.
         let has_lapsed = self.session_until.unwrap_or(first_renewal_by).is_passed(now);
-        let is_open = session.is_open && !(has_lapsed && rules.ends_lapsed());
+        let is_open = session.is_open && !has_lapsed;
         // Only a planted bug returns here, and asks for the expired session again.
         if !is_open && !rules.numbers_session_anew(self.session_until.is_some()) {
             return false;
@@ -167,7 +167,7 @@ impl<R: Rules, N: RoleKey, L: RoleLog<R, N>> Service<R, N, L> {
         &self,
         config: &Config<R>,
         now: LocalTime,
-        cx: &mut Context<'_, LeadershipProcess<R, N, L>>,
+        cx: &mut Cx<'_, R, N, L>,
     ) {
         if self.starts.current <= StartNumber(1) || !self.starts.durable {
             return;

@@ -176,7 +176,7 @@ impl Manager {
             };
             let goal = self.choose(config, trusted, &delays, free)?.ranks;
             if step_time(config, &goal, &delays).times(4) < step.times(3) {
-                return Some(config.rules.replaces_slow_nodes(is_due));
+                return Some(is_due);
             }
         }
         if step_time(config, &next, &delays) > step {
