@@ -21,8 +21,8 @@ use crate::step::{StepHost, begin_life};
 use interregnum_core::encoded::{EncodedMachine, EncodedMachineConfig, ProcessRng, checksum};
 use interregnum_core::recorded::{ClockPeriod, RecordedInput};
 use interregnum_core::{
-    CallId, Context, DiskImage, Effect, Input, Life, LocalTime, Machine as _, NodeId, NodePart,
-    ProcessId, Span, Volume, Window,
+    CallId, Context, Effect, Input, Life, LocalTime, Machine as _, NodeId, NodePart, ProcessId,
+    Span, Volume, Window,
 };
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{SocketAddr, TcpListener};
@@ -211,7 +211,7 @@ impl Node {
 
     fn run_to_end(self, hooks: &mut dyn NodeHooks) -> Result<&'static str, Error> {
         let peers = self.connect()?;
-        let Self { folder, cluster, counters, faults, event_sender, .. } = self;
+        let Self { machine_config, folder, cluster, counters, faults, event_sender, .. } = self;
         let DataFolder { path, identity, life, image, durable_changes, lock: _lock, .. } = folder;
         // Sending fails only after the loop below has ended.
         let on_completion = move |completion| drop(event_sender.send(NodeEvent::Disk(completion)));
@@ -219,9 +219,14 @@ impl Node {
             folder.disk.start(folder.journal, faults.clone(), folder.progress, on_completion);
         let clocks = NodeClocks::new(faults.clock_faults());
         let mut recorder = Recorder::create(&path, life, cluster.recording_limit)?;
-        let (host, clock_period) =
+        let (mut host, clock_period) =
             begin_life(life, &clocks, durable_changes, random_number()?, &mut recorder);
+        let cx = &mut Context::new(identity.process, &mut host);
+        let machine = EncodedMachine::boot(&machine_config, &image, cx);
+        drop(image);
         let running = RunningNode {
+            machine_config,
+            machine,
             own_process: identity.process,
             folder: path,
             hooks,
@@ -245,16 +250,14 @@ impl Node {
             clocks,
             clock_period,
         };
-        running.run(&self.machine_config, image, &self.events)
+        running.run(&self.events)
     }
 }
 
-/// A function that runs one step of the machine with the given host.
-type StepMachine<'s> = &'s mut dyn FnMut(Input<EncodedMachine>, &mut StepHost);
-
-/// The state of a running process, except for its machine. [`Node::run`] owns the machine and passes a function that
-/// runs one step of it.
+/// The state of a running process.
 struct RunningNode<'h> {
+    machine_config: EncodedMachineConfig,
+    machine: EncodedMachine,
     own_process: ProcessId,
     folder: PathBuf,
     hooks: &'h mut dyn NodeHooks,
@@ -292,40 +295,25 @@ struct RunningNode<'h> {
 
 impl RunningNode<'_> {
     /// Runs the machine until it stops itself. Returns its reason.
-    fn run(
-        mut self,
-        machine_config: &EncodedMachineConfig,
-        image: DiskImage<Vec<u8>>,
-        events: &Receiver<NodeEvent>,
-    ) -> Result<&'static str, Error> {
-        let own_process = self.own_process;
-        let cx = &mut Context::new(own_process, &mut self.host);
-        let mut machine = EncodedMachine::boot(machine_config, &image, cx);
-        drop(image);
+    fn run(mut self, events: &Receiver<NodeEvent>) -> Result<&'static str, Error> {
         self.handle_local_effects();
         loop {
             self.recorder.flush();
-            for (process, address) in self.hooks.new_addresses(&machine) {
+            for (process, address) in self.hooks.new_addresses(&self.machine) {
                 self.peers.set_address(process, address);
             }
             self.carry_out_effects()?;
-            self.hooks.observe(&machine);
+            self.hooks.observe(&self.machine);
             if let Some(reason) = self.halt_reason {
                 return Ok(reason);
             }
-            self.process_batch(events, &mut |input, host| {
-                machine.step(machine_config, input, &mut Context::new(own_process, host));
-            })?;
+            self.process_batch(events)?;
         }
     }
 
     /// Waits for an input or until a timer is due. Processes the input together with all others that have arrived, and
     /// then fires the timers that are due.
-    fn process_batch(
-        &mut self,
-        events: &Receiver<NodeEvent>,
-        step_machine: StepMachine<'_>,
-    ) -> Result<(), Error> {
+    fn process_batch(&mut self, events: &Receiver<NodeEvent>) -> Result<(), Error> {
         self.record_wall_clock_change();
         let mut next = self.next_events.pop_front();
         if next.is_none() {
@@ -336,7 +324,7 @@ impl RunningNode<'_> {
         }
         for _ in 0..MAX_BATCH {
             let Some(event) = next.take() else { break };
-            self.process_event(event, step_machine)?;
+            self.process_event(event)?;
             if self.halt_reason.is_some() {
                 return Ok(());
             }
@@ -346,15 +334,11 @@ impl RunningNode<'_> {
         if let Some(event) = next {
             self.next_events.push_front(event);
         }
-        self.fire_timers(step_machine);
+        self.fire_timers();
         Ok(())
     }
 
-    fn process_event(
-        &mut self,
-        event: NodeEvent,
-        step_machine: StepMachine<'_>,
-    ) -> Result<(), Error> {
+    fn process_event(&mut self, event: NodeEvent) -> Result<(), Error> {
         let (recorded, input) = match event {
             NodeEvent::Connected { from, address } => {
                 self.peers.meet(from, address);
@@ -407,7 +391,7 @@ impl RunningNode<'_> {
                 return Ok(());
             }
         };
-        self.record_and_step(&recorded, input, step_machine);
+        self.record_and_step(&recorded, input);
         Ok(())
     }
 
@@ -422,12 +406,7 @@ impl RunningNode<'_> {
     }
 
     /// Records an input and passes it to the machine. The clock does not advance during the step.
-    fn record_and_step(
-        &mut self,
-        recorded: &RecordedInput,
-        input: Input<EncodedMachine>,
-        step_machine: StepMachine<'_>,
-    ) {
+    fn record_and_step(&mut self, recorded: &RecordedInput, input: Input<EncodedMachine>) {
         let now = now();
         if let Some(period) = self.clocks.period(now)
             && self.clock_period != Some(*period)
@@ -437,7 +416,8 @@ impl RunningNode<'_> {
         }
         self.host.now = self.clocks.reading(now);
         self.recorder.add(now, recorded);
-        step_machine(input, &mut self.host);
+        let cx = &mut Context::new(self.own_process, &mut self.host);
+        self.machine.step(&self.machine_config, input, cx);
         self.handle_local_effects();
     }
 
@@ -465,7 +445,7 @@ impl RunningNode<'_> {
         }
     }
 
-    fn fire_timers(&mut self, step_machine: StepMachine<'_>) {
+    fn fire_timers(&mut self) {
         let now = self.clocks.reading(now());
         let due_timers = self.timers.iter().filter(|(_, due)| **due <= now);
         let due_timers: Vec<_> = due_timers.map(|(timer, _)| timer.clone()).collect();
@@ -474,11 +454,7 @@ impl RunningNode<'_> {
             if self.halt_reason.is_none() && self.timers.get(&timer).is_some_and(|due| *due <= now)
             {
                 self.timers.remove(&timer);
-                self.record_and_step(
-                    &RecordedInput::Timer(timer.clone()),
-                    Input::Timer(timer),
-                    step_machine,
-                );
+                self.record_and_step(&RecordedInput::Timer(timer.clone()), Input::Timer(timer));
             }
         }
     }
@@ -499,18 +475,13 @@ impl RunningNode<'_> {
                 Effect::Send { to, message } => self.send(to, message),
                 Effect::Reply { call, reply } => self.answer(call, &reply),
                 Effect::Read { at, ticket } => {
-                    self.start_operation(Operation::Read {
-                        at,
-                        number: self.requested_operation_count,
-                        ticket,
-                    });
+                    let number = self.requested_operation_count;
+                    self.start_operation(Operation::Read { at, number, ticket });
                     self.requested_operation_count += 1;
                 }
                 Effect::Sync { volume: _, ticket } => {
-                    self.start_operation(Operation::Sync {
-                        number: self.requested_operation_count,
-                        ticket,
-                    });
+                    let number = self.requested_operation_count;
+                    self.start_operation(Operation::Sync { number, ticket });
                     self.requested_operation_count += 1;
                 }
                 Effect::Write { at, records } => {

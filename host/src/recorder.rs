@@ -27,7 +27,7 @@ const RECORDINGS_FOLDER: &str = "recording";
 const INCOMPLETE_EXTENSION: &str = "cut";
 
 /// Writes the recording of one start.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Recorder {
     /// The file. It is `None` if nothing is recorded, or after the recording has ended.
     file: Option<File>,
@@ -51,16 +51,7 @@ impl Recorder {
     pub(crate) fn create(folder: &Path, life: Life, limit: u64) -> Result<Self, Error> {
         let folder = folder.join(RECORDINGS_FOLDER);
         let path = folder.join(format!("{:08}", life.0));
-        let batch = vec![0; HEADER_BYTES];
-        let last_added_at = LocalTime(0);
-        let mut recorder = Self {
-            file: None,
-            path,
-            batch,
-            last_added_at,
-            last_written_at: last_added_at,
-            remaining_bytes: 0,
-        };
+        let mut recorder = Self { path, batch: vec![0; HEADER_BYTES], ..Self::default() };
         if limit == 0 {
             return Ok(recorder);
         }

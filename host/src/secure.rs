@@ -27,13 +27,6 @@ pub(crate) struct Timeouts {
     handshake: Duration,
 }
 
-/// The two sides of a handshake.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Side {
-    Responder,
-    Initiator,
-}
-
 impl Timeouts {
     pub(crate) fn for_round_trip(round_trip: Duration) -> Self {
         let acknowledgement = round_trip.clamp(Duration::from_millis(100), Duration::from_secs(10));
@@ -54,7 +47,7 @@ const TAG_BYTES: usize = 16;
 
 /// The longest frame in bytes: a message, call or answer with its number. Longer ones are not sent. This limits the
 /// memory for the data of a connection.
-pub(crate) const MAX_FRAME_BYTES: usize = 64 << 20;
+const MAX_FRAME_BYTES: usize = 64 << 20;
 
 /// The receiving side of a connection.
 pub(crate) struct Reader {
@@ -82,9 +75,8 @@ fn invalid_data(reason: impl std::fmt::Display) -> io::Error {
     io::Error::new(ErrorKind::InvalidData, reason.to_string())
 }
 
-fn new_handshake(key: &Key, side: Side) -> Result<HandshakeState, snow::Error> {
-    let builder = Builder::new(PATTERN.parse()?).prologue(PROLOGUE)?.psk(0, &key.0)?;
-    if side == Side::Initiator { builder.build_initiator() } else { builder.build_responder() }
+fn handshake(key: &Key) -> Result<Builder<'_>, snow::Error> {
+    Builder::new(PATTERN.parse()?).prologue(PROLOGUE)?.psk(0, &key.0)
 }
 
 /// Fills `bytes` before the deadline, even if the data arrives in many small pieces.
@@ -131,7 +123,8 @@ pub(crate) fn connect(
     timeouts: Timeouts,
 ) -> io::Result<(Reader, Writer)> {
     set_timeouts(&stream, timeouts)?;
-    let mut noise = new_handshake(&keys.0[0], Side::Initiator).map_err(invalid_data)?;
+    let mut noise =
+        handshake(&keys.0[0]).and_then(Builder::build_initiator).map_err(invalid_data)?;
     let mut message = [0; HANDSHAKE_BYTES];
     let mut payload = [0; HANDSHAKE_BYTES];
     noise.write_message(&[], &mut message).map_err(invalid_data)?;
@@ -152,7 +145,7 @@ pub(crate) fn accept(
     let mut payload = [0; HANDSHAKE_BYTES];
     read_until_deadline(&mut stream, &mut message, Instant::now() + timeouts.handshake)?;
     let accepted = keys.0.iter().find_map(|key| {
-        let mut noise = new_handshake(key, Side::Responder).ok()?;
+        let mut noise = handshake(key).and_then(Builder::build_responder).ok()?;
         noise.read_message(&message, &mut payload).ok()?;
         Some(noise)
     });
@@ -233,15 +226,14 @@ impl Reader {
 }
 
 impl Writer {
-    /// Adds a frame to the data to send. Returns false if the frame is too long.
-    pub(crate) fn add_frame(&mut self, frame: &[u8]) -> bool {
-        if frame.len() > MAX_FRAME_BYTES {
-            return false;
+    /// Adds a frame to the data to send, unless it is too long.
+    pub(crate) fn add_frame(&mut self, frame: &[u8]) {
+        if frame.len() <= MAX_FRAME_BYTES
+            && let Ok(length) = u32::try_from(frame.len())
+        {
+            self.plaintext.extend_from_slice(&length.to_le_bytes());
+            self.plaintext.extend_from_slice(frame);
         }
-        let Ok(length) = u32::try_from(frame.len()) else { return false };
-        self.plaintext.extend_from_slice(&length.to_le_bytes());
-        self.plaintext.extend_from_slice(frame);
-        true
     }
 
     /// Returns the number of bytes that wait to be sent.

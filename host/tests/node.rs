@@ -2,8 +2,8 @@
 
 use interregnum_core::encoded::{Encodable, EncodedMachineConfig, decode, encode};
 use interregnum_core::{
-    CallId, Context, DiskImage, DiskOutcome, DiskPlace, Input, Life, Machine, Never, NodeId,
-    NodePart, ProcessId,
+    CallId, Context, DiskImage, DiskOutcome, DiskPlace, Input, Life, Machine, NodeId, NodePart,
+    ProcessId, machine,
 };
 use interregnum_host::{
     Client, ClusterSettings, ConnectionCounters, DataFolder, Identity, Keys, Node,
@@ -27,16 +27,12 @@ const PLACE: DiskPlace = DiskPlace::local(0, 0);
 /// The call that ends the process.
 const HALT: u64 = u64::MAX;
 
+#[machine]
 impl Machine for Sum {
-    type Config = ();
-    type Message = ();
-    type Timer = ();
     type Record = u64;
     type Ticket = (CallId, u64);
     type Call = u64;
     type Reply = u64;
-    type Notice = Never;
-    type Fact = Never;
 
     fn boot((): &(), image: &DiskImage<u64>, _: &mut Context<'_, Self>) -> Self {
         Self(image.record(PLACE).copied().unwrap_or(0))
@@ -187,23 +183,15 @@ fn connections_without_the_key_have_no_effect() {
 }
 
 /// Adds up the numbers that another process of the node receives from clients. The end of that process adds 1,000.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct SumOfNotices(u64);
 
+#[machine]
 impl Machine for SumOfNotices {
-    type Config = ();
-    type Message = ();
-    type Timer = ();
     type Record = u64;
-    type Ticket = ();
     type Call = u64;
     type Reply = u64;
     type Notice = u64;
-    type Fact = Never;
-
-    fn boot((): &(), _: &DiskImage<u64>, _: &mut Context<'_, Self>) -> Self {
-        Self(0)
-    }
 
     fn step(&mut self, (): &(), input: Input<Self>, cx: &mut Context<'_, Self>) {
         match input {
@@ -348,20 +336,10 @@ fn synced_records_outlast_a_full_journal_and_a_damaged_one_is_refused() {
 #[derive(Debug, Default)]
 struct Greeter(Vec<NodeId>);
 
+#[machine]
 impl Machine for Greeter {
-    type Config = ();
-    type Message = ();
-    type Timer = ();
-    type Record = ();
-    type Ticket = ();
     type Call = u8;
     type Reply = Vec<NodeId>;
-    type Notice = Never;
-    type Fact = Never;
-
-    fn boot((): &(), _: &DiskImage<()>, _: &mut Context<'_, Self>) -> Self {
-        Self::default()
-    }
 
     fn step(&mut self, (): &(), input: Input<Self>, cx: &mut Context<'_, Self>) {
         match input {
