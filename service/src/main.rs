@@ -22,46 +22,31 @@
 
 use std::process::ExitCode;
 
-#[cfg(target_os = "linux")]
-mod address;
-#[cfg(target_os = "linux")]
-mod args;
-#[cfg(target_os = "linux")]
-mod cgroup;
-#[cfg(target_os = "linux")]
-mod cluster;
-#[cfg(target_os = "linux")]
-mod election;
-#[cfg(target_os = "linux")]
-mod exit;
-#[cfg(target_os = "linux")]
-mod export;
-#[cfg(target_os = "linux")]
-mod init;
-#[cfg(target_os = "linux")]
-mod lead;
-#[cfg(target_os = "linux")]
-mod log;
-#[cfg(target_os = "linux")]
-mod members;
-#[cfg(target_os = "linux")]
-mod operator;
-#[cfg(target_os = "linux")]
-mod peers;
-#[cfg(target_os = "linux")]
-mod procfs;
-#[cfg(target_os = "linux")]
-mod program_file;
-#[cfg(target_os = "linux")]
-mod protocol;
-#[cfg(target_os = "linux")]
-mod roster;
-#[cfg(target_os = "linux")]
-mod serve;
-#[cfg(target_os = "linux")]
-mod settings;
-#[cfg(target_os = "linux")]
-mod socket;
+cfg_select! {
+    target_os = "linux" => {
+        mod address;
+        mod args;
+        mod cgroup;
+        mod cluster;
+        mod election;
+        mod exit;
+        mod export;
+        mod init;
+        mod lead;
+        mod log;
+        mod members;
+        mod operator;
+        mod peers;
+        mod procfs;
+        mod program_file;
+        mod protocol;
+        mod roster;
+        mod serve;
+        mod settings;
+        mod socket;
+    }
+    _ => {}
+}
 
 #[cfg(target_os = "linux")]
 fn main() -> ExitCode {

@@ -194,7 +194,7 @@ pub(crate) enum NodeState {
     Unknown,
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct RoleStatus {
     pub(crate) role: String,
     /// The node whose program leads. `None` if there is a `reason`.

@@ -156,7 +156,7 @@ fn the_error_of_a_full_disk_reaches_the_operator() {
     cluster.free_disk(0);
     cluster.await_text("a/a/programs.json", r#""is_drained":true"#);
 
-    cluster.join(3, &[]);
+    cluster.join(3);
     cluster.fill_disk(3);
     let list = format!("a,b,c,{}", cluster.list(&[3]));
     cluster.fail(0, &["members", "--dry-run", &list], 1, "no room for a start");
@@ -176,7 +176,7 @@ fn the_error_of_a_full_disk_reaches_the_operator() {
 fn a_node_starts_no_program_until_a_majority_has_told_it_the_drain_orders() {
     let mut cluster = Cluster::found_on_network(&["--term", "1s"]);
     cluster.serve_all(&[]);
-    cluster.join(3, &[]);
+    cluster.join(3);
     cluster.set_members(&[0, 1, 2, 3]);
     // Each node reaches only node a. That is enough for a session, but two of four nodes are no majority.
     for (node, other) in [(1, "10.0.0.3"), (1, "10.0.0.4"), (2, "10.0.0.4")] {

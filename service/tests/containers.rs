@@ -2,7 +2,6 @@
 
 use crate::support::{Cluster, REGENT, ROLE, STUBBORN, signal};
 use nix::sys::signal::Signal::{SIGCONT, SIGSTOP, SIGTERM};
-use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
@@ -12,7 +11,7 @@ const LEAD: [&str; 7] = [REGENT, "lead", ROLE, "--", "sh", "-c", STUBBORN];
 #[test]
 #[ignore = "needs namespaces (.ci/run)"]
 fn the_first_process_of_a_container_needs_no_cgroup() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    let mut cluster = Cluster::found(&["--term", "2s"]);
     cluster.serve_all(&["--no-cgroups"]);
     let start =
         |node| cluster.spawn_program(node, &[&CONTAINER[..], &LEAD].concat(), "containers.log");
@@ -36,7 +35,7 @@ fn the_first_process_of_a_container_needs_no_cgroup() {
 #[test]
 #[ignore = "needs namespaces (.ci/run)"]
 fn a_stop_in_a_container_ends_with_the_last_process_of_the_program() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "20s"]);
+    let mut cluster = Cluster::found(&["--term", "20s"]);
     cluster.serve_all(&["--no-cgroups"]);
     // The child needs a second of the grace period after the first process has ended.
     // A new shell prints the line: a copy of the first one could still have its handler, and swallow the signal.
@@ -56,7 +55,7 @@ fn a_stop_in_a_container_ends_with_the_last_process_of_the_program() {
 fn a_container_ends_if_its_program_cannot_be_killed() {
     // Without the capability to kill, root cannot signal the processes of other users.
     let container = [&CONTAINER[..], &["setpriv", "--bounding-set", "-kill"]].concat();
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    let mut cluster = Cluster::found(&["--term", "2s"]);
     cluster.serve_all(&["--no-cgroups"]);
     let program = ["setpriv", "--reuid", "54321", "sh", "-c", "echo ready; exec sleep 300"];
     let mut lead =
@@ -70,7 +69,7 @@ fn a_container_ends_if_its_program_cannot_be_killed() {
 #[test]
 #[ignore = "needs namespaces (.ci/run)"]
 fn deadlines_hold_with_any_offset_of_the_clock() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    let mut cluster = Cluster::found(&["--term", "2s"]);
     cluster.serve_all(&["--no-cgroups"]);
     let start = |node, offset: &str| {
         let lead = [&CONTAINER[..], &["--time", "--boottime", offset], &LEAD].concat();
@@ -113,7 +112,7 @@ fn a_service_that_restarts_in_a_container_takes_no_program_for_ended() {
 #[test]
 #[ignore = "needs namespaces (.ci/run)"]
 fn a_service_does_not_trust_the_proc_of_an_outer_namespace() {
-    let cluster = Cluster::found(Path::new(REGENT), &[]);
+    let cluster = Cluster::found(&[]);
     let script = "$0 serve & exec $0 lead job --require-cgroup -- true";
     let both = [&CONTAINER[..4], &["sh", "-c", script, REGENT]].concat();
     let mut both = cluster.spawn_program(0, &both, "both.log");

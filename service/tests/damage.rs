@@ -1,6 +1,6 @@
 //! Each file of a node is zeroed, cut short, deleted and replaced by its older self.
 
-use crate::support::{Cluster, REGENT, text};
+use crate::support::{Cluster, text};
 use std::fs;
 use std::path::Path;
 
@@ -87,7 +87,7 @@ fn a_node_with_a_damaged_file_refuses_to_start_or_repeats_no_epoch() {
 #[test]
 fn a_node_that_has_joined_does_not_become_a_spare_by_damage() {
     let mut cluster = Cluster::start("2s");
-    cluster.join(3, &[]);
+    cluster.join(3);
     cluster.set_members(&[0, 1, 2, 3]);
     let data = cluster.path("d/d/generation-0");
     let aside = cluster.path("d/aside");
@@ -110,7 +110,7 @@ fn a_node_that_has_joined_does_not_become_a_spare_by_damage() {
 
 #[test]
 fn the_remedies_for_a_single_node_work() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "1s"]);
+    let mut cluster = Cluster::found(&["--term", "1s"]);
     cluster.succeed(0, &["init", "--again", "--nodes", &cluster.list(&[0])]);
     cluster.serve(0, &[]);
     let mut last = cluster.next_epoch(0);
@@ -132,7 +132,7 @@ fn the_remedies_for_a_single_node_work() {
 
 #[test]
 fn the_check_names_the_remedies_for_small_files() {
-    let cluster = Cluster::found(Path::new(REGENT), &[]);
+    let cluster = Cluster::found(&[]);
     for (file, kind) in (0..3).flat_map(|kind| [("b/key", kind), ("b/cluster.toml", kind)]) {
         harm(&cluster.path(file), kind, &[]);
         let refusal = text(&cluster.run(1, &["serve", "--check", "--dir", "."]).stderr);

@@ -6,7 +6,7 @@ use std::path::Path;
 
 #[test]
 fn mistakes_are_refused_with_their_reason() {
-    let cluster = Cluster::found(Path::new(REGENT), &[]);
+    let cluster = Cluster::found(&[]);
     let init = |nodes| ["init", "--dir", "new", "--nodes", nodes];
     cluster.fail(0, &init("a=127.0.0.1:1,a=127.0.0.1:2"), 2, "two nodes have the name a");
     cluster.fail(0, &init("a=127.0.0.1:1,b=127.0.0.1:1"), 2, "two nodes have the address");
@@ -30,7 +30,7 @@ fn mistakes_are_refused_with_their_reason() {
 
 #[test]
 fn the_term_may_be_left_out_and_the_key_may_have_blank_lines() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    let mut cluster = Cluster::found(&["--term", "2s"]);
     cluster.edit_settings(0, "term = \"2s\"", "");
     fs::write(cluster.path("a/key"), format!("\n{} \r\n", cluster.read("a/key"))).unwrap();
     cluster.serve(0, &[]);
@@ -39,7 +39,7 @@ fn the_term_may_be_left_out_and_the_key_may_have_blank_lines() {
 
 #[test]
 fn a_folder_may_have_a_path_that_is_too_long_for_a_socket() {
-    let cluster = Cluster::found(Path::new(REGENT), &[]);
+    let cluster = Cluster::found(&[]);
     let folder = "long/".repeat(30);
     let nodes = format!("a={}", cluster.addresses[0]);
     cluster.succeed(0, &["init", "--dir", &folder, "--term", LONG_TERM, "--nodes", &nodes]);
@@ -58,7 +58,7 @@ fn the_lines_of_the_guide_show_a_program_that_moves() {
     let block = guide.split("```bash\n").find(|block| block.starts_with("regent init")).unwrap();
     let block = block.split("```").next().unwrap();
     assert_eq!(block.lines().count(), 5);
-    let cluster = Cluster::found(Path::new(REGENT), &[]);
+    let cluster = Cluster::found(&[]);
     let script = block.replace("127.0.0.1", &cluster.addresses[0].ip().to_string());
     let folder = cluster.path("a/demo");
     fs::create_dir(&folder).unwrap();
@@ -67,7 +67,7 @@ fn the_lines_of_the_guide_show_a_program_that_moves() {
         Path::new(REGENT).parent().unwrap().display(),
         std::env::var("PATH").unwrap()
     );
-    let mut shell = cluster.command_of(0, Path::new("bash"));
+    let mut shell = cluster.command_of(0, "bash");
     shell
         .args(["-c", &format!("{script}\nkill $(jobs -p); wait")])
         .current_dir(folder)

@@ -5,7 +5,6 @@ use nix::sys::signal::Signal::{SIGHUP, SIGINT, SIGTERM, SIGUSR1};
 use nix::unistd::getuid;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
-use std::path::Path;
 use std::process::Command;
 
 #[test]
@@ -101,7 +100,7 @@ fn a_program_gets_its_grace_before_the_next_one_starts() {
 #[test]
 #[ignore = "needs root and cgroup v2 (.ci/run)"]
 fn only_the_group_may_use_the_socket_and_programs_run_as_their_caller() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    let mut cluster = Cluster::found(&["--term", "2s"]);
     assert!(getuid().is_root(), "only root can act as another user");
     cluster.require_cgroups();
     cluster.edit_settings(0, "term = ", "group = \"daemon\"\nterm = ");
@@ -113,7 +112,7 @@ fn only_the_group_may_use_the_socket_and_programs_run_as_their_caller() {
         Command::new("install").arg(REGENT).arg(cluster.path("a/regent")).status().unwrap();
     assert!(installed.success());
     let lead_as = |group: u32| {
-        let mut command = cluster.command_of(0, Path::new("setpriv"));
+        let mut command = cluster.command_of(0, "setpriv");
         command.args([
             "--reuid",
             "54321",

@@ -2,7 +2,6 @@
 
 use crate::support::{Cluster, NODES, REGENT, ROLE, is_running, text};
 use std::net::TcpListener;
-use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 use std::{fs, thread};
@@ -59,7 +58,7 @@ fn the_status_says_why_a_node_cannot_be_restarted() {
 #[test]
 #[ignore = "needs idle cores (.ci/run)"]
 fn a_node_that_is_drained_while_it_is_down_starts_no_program() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    let mut cluster = Cluster::found(&["--term", "2s"]);
     // The others never hear of these orders, which must not outrank later ones.
     cluster.serve(0, &[]);
     cluster.await_status(0, "the service", |_| true);
@@ -93,7 +92,7 @@ fn a_node_that_is_drained_while_it_is_down_starts_no_program() {
 
 #[test]
 fn an_order_of_a_majority_outranks_that_of_a_single_node_whatever_the_clocks_say() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    let mut cluster = Cluster::found(&["--term", "2s"]);
     for node in 1..3 {
         cluster.serve(node, &[]);
     }
@@ -166,7 +165,7 @@ fn a_node_is_refused_after_a_backup_was_restored_in_place() {
 #[test]
 #[ignore = "needs strace (.ci/run)"]
 fn the_counts_that_reveal_older_files_are_synced() {
-    let cluster = Cluster::found(Path::new(REGENT), &[]);
+    let cluster = Cluster::found(&[]);
     let strace = ["strace", "-Dfqqy", "-efdatasync", "-o../syncs", REGENT, "serve"];
     let _service = cluster.spawn_program(0, &strace, "a.log");
     cluster.await_text("syncs", "programs.count");
@@ -176,7 +175,7 @@ fn the_counts_that_reveal_older_files_are_synced() {
 #[test]
 #[ignore = "needs strace (.ci/run)"]
 fn an_idle_node_syncs_at_most_three_times_a_second_and_writes_little() {
-    let mut cluster = Cluster::found_on_disk(Path::new(REGENT), &[]);
+    let mut cluster = Cluster::found_on_disk(REGENT, &[]);
     let strace =
         ["strace", "-Dfqq", "-esignal=none", "-efsync,fdatasync", "-o../syncs", REGENT, "serve"];
     let service = cluster.spawn_program(0, &strace, "a.log");

@@ -1,11 +1,10 @@
 //! `regent join` and `regent members`, and the schedules that break simpler designs.
 
-use crate::support::{Cluster, LONG_TERM, REGENT, ROLE, STUBBORN, get, is_running, text, wait_for};
+use crate::support::{Cluster, LONG_TERM, ROLE, STUBBORN, get, is_running, text, wait_for};
 use nix::sys::signal::Signal::{SIGCONT, SIGSTOP};
 use serde_json::{Value, json};
 use std::fs;
 use std::net::SocketAddr;
-use std::path::Path;
 use std::time::Instant;
 
 fn names(status: &Value, list: &str) -> Vec<String> {
@@ -13,12 +12,24 @@ fn names(status: &Value, list: &str) -> Vec<String> {
     nodes.map(|node| node["name"].as_str().unwrap().to_owned()).collect()
 }
 
+fn drain(cluster: &Cluster, names: &[&str]) {
+    for name in names {
+        cluster.succeed(0, &["drain", name]);
+    }
+}
+
+fn isolate_founders(cluster: &Cluster) {
+    for node in 0..3 {
+        cluster.links.isolate(node);
+    }
+}
+
 #[test]
 fn a_lost_disk_is_replaced_under_its_name_and_never_votes_with_its_old_id() {
     let mut cluster = Cluster::start("2s");
     let first = cluster.next_epoch(2);
     cluster.fail(2, &["join", &cluster.list(&[2])], 2, "node c has data here");
-    cluster.join(2, &[]);
+    cluster.join(2);
     let status = cluster.await_status(0, "the spare", |status| {
         names(status, "spares") == ["c"] && status["nodes"][2]["state"] == "down"
     });
@@ -64,9 +75,8 @@ fn a_refused_change_says_what_to_do_and_changes_nothing() {
 
     // Node c misses its removal and the next change, so it skips an era.
     cluster.services[2] = None;
-    for node in [3, 4] {
-        cluster.join(node, &[]);
-    }
+    cluster.join(3);
+    cluster.join(4);
     cluster.set_members(&[0, 1, 3]);
     cluster.await_status(0, "the second spare", |status| names(status, "spares") == ["e"]);
     cluster.succeed(0, &["members", "a,b,d,e"]);
@@ -96,8 +106,8 @@ fn future_members_must_reach_each_other() {
 #[test]
 #[ignore = "needs idle cores (.ci/run)"]
 fn a_change_is_complete_only_when_the_new_members_have_the_log() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
-    cluster.join(3, &[]);
+    let mut cluster = Cluster::found(&["--term", "2s"]);
+    cluster.join(3);
     cluster.add_links();
     let metrics_address = SocketAddr::new(cluster.addresses[0].ip(), 17_401);
     cluster.serve_all(&[]);
@@ -109,14 +119,10 @@ fn a_change_is_complete_only_when_the_new_members_have_the_log() {
     };
     await_metric("\nregent_spares 1\n");
     let first = cluster.next_epoch(0);
-    for name in ["a", "b", "c"] {
-        drop(cluster.succeed(0, &["drain", name]));
-    }
+    drain(&cluster, &["a", "b", "c"]);
 
     // The founders answer the command, but cannot agree until the spare is stopped.
-    for node in 0..3 {
-        cluster.links.isolate(node);
-    }
+    isolate_founders(&cluster);
     let mut command = cluster.spawn(3, &["members", "d"], "members.log");
     cluster.await_status(0, "the request", |status| status["changing_to"] == json!(["d"]));
     await_metric("\nregent_members_changing 1\n");
@@ -138,18 +144,13 @@ fn a_change_is_complete_only_when_the_new_members_have_the_log() {
 #[test]
 #[ignore = "needs idle cores (.ci/run)"]
 fn a_member_that_missed_the_change_hears_of_it_from_nodes_that_it_does_not_know() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
-    for node in [3, 4] {
-        cluster.join(node, &[]);
-    }
+    let mut cluster = Cluster::found(&["--term", "2s"]);
+    cluster.join(3);
+    cluster.join(4);
     cluster.add_links();
     cluster.serve_all(&[]);
-    for name in ["b", "c"] {
-        drop(cluster.succeed(0, &["drain", name]));
-    }
-    for node in 0..3 {
-        cluster.links.isolate(node);
-    }
+    drain(&cluster, &["b", "c"]);
+    isolate_founders(&cluster);
     let mut command = cluster.spawn(3, &["members", &cluster.list(&[0, 3, 4])], "members.log");
     cluster.await_status(0, "the request", |status| status["changing_to"].is_array());
     cluster.services[0] = None;
@@ -199,10 +200,8 @@ fn the_program_of_a_removed_node_keeps_its_term_even_if_a_new_node_takes_the_nam
 #[test]
 fn a_new_generation_is_refused_while_the_successors_of_the_founders_run() {
     let mut cluster = Cluster::start("3s");
-    for name in ["a", "b", "c"] {
-        drop(cluster.succeed(0, &["drain", name]));
-    }
-    cluster.join(3, &[]);
+    drain(&cluster, &["a", "b", "c"]);
+    cluster.join(3);
     cluster.set_members(&[3]);
     cluster.await_text("a.log", "node a was removed");
     let first = cluster.next_epoch(3);
@@ -228,11 +227,11 @@ fn a_new_generation_is_refused_while_the_successors_of_the_founders_run() {
 
 #[test]
 fn a_single_founder_that_is_created_again_is_refused_by_those_that_joined_it() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    let mut cluster = Cluster::found(&["--term", "2s"]);
     cluster.succeed(0, &["init", "--again", "--nodes", &cluster.list(&[0])]);
     cluster.serve(0, &[]);
     for node in [1, 2] {
-        cluster.join(node, &[]);
+        cluster.join(node);
     }
     cluster.set_members(&[0, 1, 2]);
     cluster.services[0] = None;
@@ -246,7 +245,7 @@ fn a_single_founder_that_is_created_again_is_refused_by_those_that_joined_it() {
 #[ignore = "needs several seconds (.ci/run)"]
 fn a_node_changes_its_address_if_a_majority_keeps_theirs() {
     let mut cluster = Cluster::start("2s");
-    cluster.join(3, &[]);
+    cluster.join(3);
     cluster.set_members(&[0, 1, 2, 3]);
     let old = cluster.addresses[3].to_string();
     let new = cluster.addresses[4].to_string();
@@ -264,16 +263,12 @@ fn a_node_changes_its_address_if_a_majority_keeps_theirs() {
 #[test]
 #[ignore = "needs idle cores (.ci/run)"]
 fn half_of_the_new_members_do_not_complete_a_change() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
-    cluster.join(3, &[]);
+    let mut cluster = Cluster::found(&["--term", "2s"]);
+    cluster.join(3);
     cluster.add_links();
     cluster.serve_all(&[]);
-    for name in ["b", "c"] {
-        drop(cluster.succeed(0, &["drain", name]));
-    }
-    for node in 0..3 {
-        cluster.links.isolate(node);
-    }
+    drain(&cluster, &["b", "c"]);
+    isolate_founders(&cluster);
     let mut command = cluster.spawn(3, &["members", &cluster.list(&[0, 3])], "members.log");
     cluster.await_status(0, "the request", |status| status["changing_to"].is_array());
     cluster.services[3] = None;
@@ -284,15 +279,12 @@ fn half_of_the_new_members_do_not_complete_a_change() {
 
 #[test]
 fn only_one_of_two_competing_changes_succeeds() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", LONG_TERM]);
-    for node in [3, 4] {
-        cluster.join(node, &[]);
-    }
+    let mut cluster = Cluster::found(&["--term", LONG_TERM]);
+    cluster.join(3);
+    cluster.join(4);
     cluster.add_links();
     cluster.serve_all(&[]);
-    for node in 0..3 {
-        cluster.links.isolate(node);
-    }
+    isolate_founders(&cluster);
     let commands = [(3, "d"), (4, "e")].map(|(node, name)| {
         let list = cluster.list(&[0, 1, 2, node]);
         let command = cluster.spawn(node, &["members", &list], "members.log");
@@ -310,9 +302,8 @@ fn only_one_of_two_competing_changes_succeeds() {
 #[test]
 fn a_drain_needs_a_majority_of_the_present_members() {
     let mut cluster = Cluster::start("2s");
-    for node in [3, 4] {
-        cluster.join(node, &[]);
-    }
+    cluster.join(3);
+    cluster.join(4);
     cluster.set_members(&[0, 1, 2, 3, 4]);
     cluster.services[2..5].fill_with(|| None);
     cluster.fail(0, &["drain", "e"], 1, "neither node e nor a majority");
@@ -325,7 +316,7 @@ fn a_new_node_does_not_use_the_cgroups_of_its_predecessor() {
     cluster.require_cgroups();
     let lead = ["lead", ROLE, "--", "grep", "^0::", "/proc/self/cgroup"];
     let old = cluster.succeed(2, &lead);
-    cluster.join(2, &[]);
+    cluster.join(2);
     cluster.set_members(&[0, 1, 2]);
     assert_ne!(cluster.succeed(2, &lead), old);
 }
@@ -334,9 +325,8 @@ fn a_new_node_does_not_use_the_cgroups_of_its_predecessor() {
 #[ignore = "needs idle cores (.ci/run)"]
 fn of_two_commands_at_once_the_loser_names_the_winner() {
     let mut cluster = Cluster::start("2s");
-    for node in [3, 4] {
-        cluster.join(node, &[]);
-    }
+    cluster.join(3);
+    cluster.join(4);
     cluster.await_status(0, "the spares", |status| names(status, "spares").len() == 2);
     let commands =
         ["a,b,c,d", "a,b,c,e"].map(|list| cluster.spawn(0, &["members", list], "members.log"));
@@ -357,7 +347,7 @@ fn of_two_commands_at_once_the_loser_names_the_winner() {
 #[test]
 fn a_dry_run_describes_a_change_and_makes_none() {
     let mut cluster = Cluster::start(LONG_TERM);
-    cluster.join(3, &[]);
+    cluster.join(3);
     let _lead = cluster.spawn(2, &["lead", ROLE, "--", "sleep", "300"], "lead.log");
     cluster.await_text("lead.log", "leads");
     let refused = cluster.run(3, &["members", "--dry-run", &cluster.list(&[0, 1, 3])]);

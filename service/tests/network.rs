@@ -1,7 +1,6 @@
 //! Connections and addresses, with a network namespace for each node.
 
 use crate::support::{Cluster, REGENT, ROLE, wait_for};
-use std::path::Path;
 use std::thread::{self, sleep};
 use std::time::Duration;
 use std::{env, fs};
@@ -78,8 +77,7 @@ fn connections_of_a_vanished_node_are_closed_and_its_messages_are_counted() {
     cluster.serve_all(&["--metrics", "127.0.0.1:9400"]);
     let dropped = || {
         let script = r"exec 3<> /dev/tcp/127.0.0.1/9400; printf 'GET /metrics HTTP/1.1\r\n\r\n' >&3; cat <&3";
-        let output =
-            cluster.command_of(0, Path::new("bash")).args(["-c", script]).output().unwrap();
+        let output = cluster.command_of(0, "bash").args(["-c", script]).output().unwrap();
         let text = String::from_utf8(output.stdout).unwrap();
         let value =
             text.lines().find_map(|line| line.strip_prefix("regent_dropped_messages_total "));
@@ -100,7 +98,7 @@ fn init_creates_only_the_nodes_whose_addresses_the_computer_has() {
     let cluster = Cluster::found_on_network(&[]);
     let script = r#"echo 1 > /proc/sys/net/ipv4/ip_nonlocal_bind &&
         "$0" init --dir new --nodes a=10.0.0.1:1,b=10.0.0.2:1,c=10.0.0.3:1"#;
-    let mut init = cluster.command_of(1, Path::new("sh"));
+    let mut init = cluster.command_of(1, "sh");
     assert!(
         init.args(["-c", script, REGENT])
             .env_remove("REGENT_NODE")

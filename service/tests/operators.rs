@@ -1,11 +1,10 @@
 //! `status`, `watch`, `move`, `drain`, the log and the metrics.
 
-use crate::support::{Cluster, LONG_TERM, REGENT, ROLE, get, text, wait_for};
+use crate::support::{Cluster, LONG_TERM, ROLE, get, text, wait_for};
 use nix::sys::signal::Signal::SIGSTOP;
 use serde_json::{Value, json};
 use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};
-use std::path::Path;
 
 fn has_reason(status: &Value, reason: &str) -> bool {
     status["roles"][0]["reason"].as_str().is_some_and(|text| text.contains(reason))
@@ -120,7 +119,7 @@ fn a_drained_node_stays_drained_after_a_restart() {
 
 #[test]
 fn metrics_show_the_leader_and_escape_names() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", LONG_TERM]);
+    let mut cluster = Cluster::found(&["--term", LONG_TERM]);
     let address = SocketAddr::new(cluster.addresses[0].ip(), 17_401);
     cluster.serve(0, &["--metrics", &address.to_string()]);
     let metrics = || get(address, "GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n");
@@ -143,7 +142,7 @@ fn metrics_show_the_leader_and_escape_names() {
 
 #[test]
 fn silent_clients_do_not_keep_a_scrape_waiting() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &[]);
+    let mut cluster = Cluster::found(&[]);
     let address = SocketAddr::new(cluster.addresses[0].ip(), 17_401);
     cluster.serve(0, &["--metrics", &address.to_string()]);
     let connect = |_| wait_for("the port of the metrics", || TcpStream::connect(address).ok());
@@ -159,7 +158,7 @@ fn silent_clients_do_not_keep_a_scrape_waiting() {
 
 #[test]
 fn a_missing_cgroup_is_shown_and_can_be_refused() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", LONG_TERM]);
+    let mut cluster = Cluster::found(&["--term", LONG_TERM]);
     let address = SocketAddr::new(cluster.addresses[0].ip(), 17_401);
     cluster.serve(0, &["--no-cgroups", "--metrics", &address.to_string()]);
     cluster.serve(1, &[]);

@@ -10,7 +10,7 @@ use std::{env, fs, thread};
 #[test]
 #[ignore = "needs cgroup v2 (.ci/run)"]
 fn a_real_failover_is_judged_and_shown_on_a_page() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s", "--record"]);
+    let mut cluster = Cluster::found(&["--term", "2s", "--record"]);
     cluster.require_cgroups();
     cluster.serve_all(&[]);
     let first = cluster.lead_everywhere();
@@ -39,12 +39,12 @@ fn a_real_failover_is_judged_and_shown_on_a_page() {
 #[test]
 #[ignore = "needs cgroup v2 (.ci/run)"]
 fn a_real_replacement_is_judged() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s", "--record"]);
+    let mut cluster = Cluster::found(&["--term", "2s", "--record"]);
     cluster.require_cgroups();
     cluster.serve_all(&[]);
     let first = cluster.lead_everywhere();
     cluster.kill_computer(0);
-    cluster.join(3, &[]);
+    cluster.join(3);
     cluster.lead(3);
     cluster.set_members(&[1, 2, 3]);
     let second = cluster.await_start_after(first.epoch);
@@ -84,7 +84,7 @@ fn an_earlier_recording_is_judged_once_all_services_are_upgraded() {
 
 /// Records a cluster that runs this command, and judges it with the present one.
 fn judge_expiry_over_restarts(binary: &str) {
-    let mut cluster = Cluster::found(Path::new(binary), &["--term", "1s", "--record"]);
+    let mut cluster = Cluster::found_by(binary, &["--term", "1s", "--record"]);
     cluster.serve_all(&[]);
     let lead = cluster.spawn(0, &["lead", ROLE, "--", "sleep", "300"], "lead.log");
     cluster.await_text("lead.log", "leads");

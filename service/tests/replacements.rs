@@ -5,13 +5,12 @@
 use crate::support::{COMPUTERS, Cluster, Process, REGENT, ROLE, is_running, number_in, wait_for};
 use interregnum_core::encoded::ProcessRng;
 use std::num::NonZeroU32;
-use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
 /// Starts a spare whose program waits for the role.
 fn add_computer(cluster: &mut Cluster, node: usize) {
-    cluster.join(node, &[]);
+    cluster.join(node);
     cluster.lead(node);
 }
 
@@ -47,7 +46,7 @@ fn a_program_runs_on_while_the_other_nodes_are_replaced() {
 #[test]
 #[ignore = "needs cgroup v2 (.ci/run)"]
 fn a_program_runs_on_while_the_cluster_grows_and_shrinks() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "4s"]);
+    let mut cluster = Cluster::found(&["--term", "4s"]);
     cluster.require_cgroups();
     cluster.succeed(0, &["init", "--again", "--nodes", &cluster.list(&[0])]);
     cluster.serve(0, &[]);
@@ -75,7 +74,7 @@ fn a_program_runs_on_while_the_cluster_grows_and_shrinks() {
 #[test]
 #[ignore = "needs cgroup v2 (.ci/run)"]
 fn two_programs_never_run_at_once_while_nodes_are_replaced_and_killed() {
-    let mut cluster = Cluster::found_on_disk(Path::new(REGENT), &["--term", "1s"]);
+    let mut cluster = Cluster::found_on_disk(REGENT, &["--term", "1s"]);
     cluster.serve_all(&[]);
     cluster.require_cgroups();
     cluster.lead_everywhere();

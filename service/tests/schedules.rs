@@ -17,7 +17,6 @@ use nix::sys::signal::Signal::{SIGCONT, SIGKILL, SIGSTOP};
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
-use std::path::Path;
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
@@ -37,17 +36,13 @@ fn fails_over_with_term(term: &str, strike: impl FnOnce(&mut Cluster, Start)) ->
     cluster
 }
 
-fn guard_of_a(cluster: &Cluster) -> i32 {
-    wait_for("a guard", || cluster.leads[0].as_ref()?.guard())
-}
-
 #[test]
 #[ignore = "needs cgroup v2 (.ci/run)"]
 fn the_service_kills_the_program_of_a_killed_lead() {
     let strike = |cluster: &mut Cluster, first: Start| {
         // A stopped guard would be woken up when its parent ends.
         cluster.leads[0].as_ref().unwrap().signal(SIGSTOP);
-        signal(guard_of_a(cluster), SIGKILL);
+        signal(cluster.guard(0), SIGKILL);
         cluster.leads[0] = None;
         // The deadline is 15 s away, so it cannot be the reason for this failover.
         let killed_at = Instant::now();
@@ -102,7 +97,7 @@ fn the_end_of_a_program_hangs_up_no_other_process_of_its_group() {
 fn the_service_kills_the_program_if_lead_and_guard_are_stopped() {
     fails_over(|cluster, _| {
         cluster.leads[0].as_ref().unwrap().signal(SIGSTOP);
-        signal(guard_of_a(cluster), SIGSTOP);
+        signal(cluster.guard(0), SIGSTOP);
     });
 }
 
@@ -114,7 +109,7 @@ fn a_restarted_service_kills_at_the_old_deadline() {
         cluster.services[0] = None;
         thread::sleep(Duration::from_millis(1_500));
         cluster.leads[0].as_ref().unwrap().signal(SIGSTOP);
-        signal(guard_of_a(cluster), SIGSTOP);
+        signal(cluster.guard(0), SIGSTOP);
         cluster.serve(0, &[]);
     });
 }
@@ -122,13 +117,13 @@ fn a_restarted_service_kills_at_the_old_deadline() {
 #[test]
 #[ignore = "needs cgroup v2 (.ci/run)"]
 fn a_service_whose_log_is_not_read_still_kills() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    let mut cluster = Cluster::found(&["--term", "2s"]);
     cluster.require_cgroups();
     let (_unread, mut full) = UnixStream::pair().unwrap();
     full.set_nonblocking(true).unwrap();
     while full.write(&[0; 64]).is_ok() {}
     full.set_nonblocking(false).unwrap();
-    let mut command = cluster.command_of(0, Path::new(REGENT));
+    let mut command = cluster.command_of(0, REGENT);
     cluster.services[0] =
         Some(command.arg("serve").stderr(OwnedFd::from(full)).spawn().unwrap().into());
     for node in 1..3 {
@@ -136,7 +131,7 @@ fn a_service_whose_log_is_not_read_still_kills() {
     }
     let first = cluster.lead_everywhere();
     cluster.leads[0].as_ref().unwrap().signal(SIGSTOP);
-    signal(guard_of_a(&cluster), SIGSTOP);
+    signal(cluster.guard(0), SIGSTOP);
     cluster.await_start_after(first.epoch);
     cluster.assert_one_at_a_time();
 }
@@ -146,7 +141,7 @@ fn a_service_whose_log_is_not_read_still_kills() {
 fn lead_kills_the_program_if_service_and_guard_are_stopped() {
     fails_over(|cluster, _| {
         cluster.services[0].as_ref().unwrap().signal(SIGSTOP);
-        signal(guard_of_a(cluster), SIGSTOP);
+        signal(cluster.guard(0), SIGSTOP);
     });
 }
 
@@ -161,7 +156,7 @@ fn children_are_killed_when_the_main_process_ends() {
 #[test]
 #[ignore = "needs cgroup v2 (.ci/run)"]
 fn nodes_wait_for_the_term_of_the_silent_node() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "2s"]);
+    let mut cluster = Cluster::found(&["--term", "2s"]);
     cluster.require_cgroups();
     cluster.edit_settings(0, "term = \"2s\"", "term = \"4s\"");
     cluster.serve_all(&[]);
@@ -195,7 +190,7 @@ fn a_program_outlives_a_restart_of_its_service() {
     assert!(is_running(first.main));
     // The new service knows the program's cgroup.
     cluster.leads[0].as_ref().unwrap().signal(SIGSTOP);
-    signal(guard_of_a(&cluster), SIGKILL);
+    signal(cluster.guard(0), SIGKILL);
     cluster.leads[0] = None;
     cluster.await_start_after(first.epoch);
     cluster.assert_one_at_a_time();
@@ -258,7 +253,7 @@ fn unused_roles_are_deleted_and_their_epochs_go_on() {
 #[test]
 fn the_255th_program_of_a_node_is_refused() {
     // With a long term, the service keeps silent programs.
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", "1h"]);
+    let mut cluster = Cluster::found(&["--term", "1h"]);
     cluster.serve(0, &["--no-cgroups"]);
     let join = |_| {
         let mut socket =

@@ -35,7 +35,7 @@ fn mark_as_original(data: &Path, computer: u64) {
 
 #[test]
 fn a_stored_cluster_continues_with_higher_epochs() {
-    let mut cluster = Cluster::found(Path::new(REGENT), &[]);
+    let mut cluster = Cluster::found(&[]);
     let computer = computer_of(&cluster.path("a/a/generation-0"));
     for (node, name) in NODES.into_iter().enumerate() {
         fs::remove_dir_all(cluster.path(&format!("{name}/{name}"))).unwrap();

@@ -8,7 +8,6 @@ use crate::support::{Cluster, REGENT, Start, is_running, number_in, signal, wait
 use interregnum_core::encoded::ProcessRng;
 use nix::sys::signal::Signal::{SIGCONT, SIGKILL, SIGSTOP};
 use std::num::NonZeroU32;
-use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
@@ -133,8 +132,7 @@ fn two_programs_never_run_at_once() {
     let seed = number_in("REGENT_SEED", 0);
     let mut threads = Vec::new();
     for index in 0..MAX_CLUSTERS {
-        let mut cluster =
-            Cluster::found_on_disk(Path::new(REGENT), &["--term", &format!("{TERM_MS}ms")]);
+        let mut cluster = Cluster::found_on_disk(REGENT, &["--term", &format!("{TERM_MS}ms")]);
         cluster.require_cgroups();
         cluster.add_links();
         let rng = ProcessRng::new(seed * MAX_CLUSTERS + index);
@@ -151,7 +149,7 @@ fn two_programs_never_run_at_once() {
 #[test]
 #[ignore = "takes minutes (.ci/nightly regent-trials)"]
 fn a_majority_returns_after_all_nodes_restart_beside_busy_loops() {
-    let mut cluster = Cluster::found_on_disk(Path::new(REGENT), &["--term", "1s"]);
+    let mut cluster = Cluster::found_on_disk(REGENT, &["--term", "1s"]);
     cluster.serve_all(&[]);
     let busy_loop = ["sh", "-c", "while :; do :; done"];
     let _loops = [0, 1].map(|_| cluster.spawn_program(0, &busy_loop, "busy.log"));

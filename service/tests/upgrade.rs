@@ -4,7 +4,6 @@
 use crate::replacements::replace_under_kills;
 use crate::support::{Cluster, REGENT, ROLE, is_running, number_in};
 use std::env;
-use std::path::Path;
 
 #[test]
 #[ignore = "needs REGENT_PREVIOUS (.ci/before-release regent-upgrade)"]
@@ -26,15 +25,15 @@ fn a_program_runs_on_while_all_services_are_upgraded() {
         assert_eq!(cluster.spawn_program(0, &lead, "behind.log").exit_code(), Some(69));
         cluster.await_text("behind.log", message);
     };
-    let mut old = Cluster::found_on_disk(Path::new(&previous), &["--term", "2s"]);
+    let mut old = Cluster::found_on_disk(&previous, &["--term", "2s"]);
     old.serve_all(&[]);
     lead_behind(&old, REGENT, "upgrade the service");
     drop(old);
-    let mut cluster = replace_all_services(Path::new(&previous), false);
+    let mut cluster = replace_all_services(&previous, false);
     lead_behind(&cluster, &previous, "`regent lead` must be upgraded");
     // That release would not read the journal.
     cluster.services[0] = None;
-    cluster.binary = previous.into();
+    cluster.binary = previous;
     cluster.fail(0, &["serve"], 1, "this folder is a copy");
 }
 
@@ -42,12 +41,12 @@ fn a_program_runs_on_while_all_services_are_upgraded() {
 #[ignore = "needs REGENT_PREVIOUS (.ci/before-release regent-upgrade)"]
 fn nodes_are_replaced_once_all_services_are_upgraded() {
     let previous = env::var("REGENT_PREVIOUS").expect("REGENT_PREVIOUS is not set");
-    let mut cluster = Cluster::found_on_disk(Path::new(&previous), &["--term", "1s"]);
+    let mut cluster = Cluster::found_on_disk(&previous, &["--term", "1s"]);
     cluster.require_cgroups();
     cluster.serve_all(&[]);
     cluster.lead_everywhere();
     cluster.binary = REGENT.into();
-    cluster.join(3, &[]);
+    cluster.join(3);
     for (node, name) in ["a", "b", "c"].into_iter().enumerate() {
         // A node that cannot decode the change would stop the log.
         let refusal = format!("node {name} runs a release that cannot change the members");
@@ -62,9 +61,9 @@ fn nodes_are_replaced_once_all_services_are_upgraded() {
 #[ignore = "needs REGENT_PREVIOUS (.ci/before-release regent-upgrade)"]
 fn an_old_lead_works_on_a_new_disk_once_all_services_are_upgraded() {
     let mut cluster = Cluster::start("2s");
-    cluster.join(2, &[]);
+    cluster.join(2);
     cluster.set_members(&[0, 1, 2]);
-    cluster.binary = env::var("REGENT_PREVIOUS").expect("REGENT_PREVIOUS is not set").into();
+    cluster.binary = env::var("REGENT_PREVIOUS").expect("REGENT_PREVIOUS is not set");
     assert_eq!(cluster.succeed(2, &["lead", ROLE, "--", "echo", "leading"]), "leading\n");
 }
 
@@ -72,10 +71,10 @@ fn an_old_lead_works_on_a_new_disk_once_all_services_are_upgraded() {
 #[ignore = "needs REGENT_WITH_MEMBERS (.ci/before-release regent-upgrade)"]
 fn after_a_change_of_members_a_program_runs_on_while_all_services_are_upgraded() {
     let previous = env::var("REGENT_WITH_MEMBERS").expect("REGENT_WITH_MEMBERS is not set");
-    let mut cluster = replace_all_services(Path::new(&previous), true);
+    let mut cluster = replace_all_services(&previous, true);
     // That release would write files without their counts. It refuses the folder, and does it no harm.
     cluster.services = Default::default();
-    cluster.binary = previous.clone().into();
+    cluster.binary = previous.clone();
     cluster.fail(0, &["serve"], 1, "this folder is a copy");
     cluster.binary = REGENT.into();
     cluster.succeed(0, &["serve", "--check"]);
@@ -92,22 +91,22 @@ fn after_a_change_of_members_a_program_runs_on_while_all_services_are_upgraded()
 #[ignore = "needs REGENT_WITH_COUNTS (.ci/before-release regent-upgrade)"]
 fn files_with_counts_stay_valid_while_all_services_are_upgraded() {
     let previous = env::var("REGENT_WITH_COUNTS").expect("REGENT_WITH_COUNTS is not set");
-    replace_all_services(Path::new(&previous), true);
+    replace_all_services(&previous, true);
 }
 
 #[test]
 #[ignore = "needs cgroup v2 (.ci/run)"]
 fn a_program_runs_on_while_all_services_are_restarted() {
-    replace_all_services(Path::new(REGENT), false);
+    replace_all_services(REGENT, false);
 }
 
 /// Starts a cluster with the command `previous`, and replaces its services one by one with those of this version.
-fn replace_all_services(previous: &Path, replaces_c: bool) -> Cluster {
+fn replace_all_services(previous: &str, replaces_c: bool) -> Cluster {
     let mut cluster = Cluster::found_on_disk(previous, &["--term", "4s"]);
     cluster.require_cgroups();
     cluster.serve_all(&[]);
     if replaces_c {
-        cluster.join(2, &[]);
+        cluster.join(2);
         cluster.set_members(&[0, 1, 2]);
     }
     let first = cluster.lead_everywhere();

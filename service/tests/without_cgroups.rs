@@ -4,7 +4,6 @@ use crate::support::{
     Cluster, LONG_TERM, REGENT, ROLE, Start, is_running, number_in, signal, wait_for,
 };
 use nix::sys::signal::Signal::{SIGKILL, SIGSTOP};
-use std::path::Path;
 
 /// A program whose processes leave its process group in three ways, and ignore SIGTERM. All hold the lock.
 const SCATTERING: &str = r#"
@@ -18,7 +17,7 @@ const SCATTERING: &str = r#"
     wait"#;
 
 fn cluster_without_cgroups() -> Cluster {
-    let mut cluster = Cluster::found(Path::new(REGENT), &["--term", LONG_TERM]);
+    let mut cluster = Cluster::found(&["--term", LONG_TERM]);
     cluster.serve_all(&["--no-cgroups"]);
     cluster
 }
@@ -28,16 +27,12 @@ fn lead(cluster: &mut Cluster, node: usize) {
     cluster.leads[node] = Some(cluster.spawn(node, &arguments, "lead.log"));
 }
 
-fn guard_of(cluster: &Cluster, node: usize) -> i32 {
-    wait_for("a guard", || cluster.leads[node].as_ref()?.guard())
-}
-
 /// Takes the role from its leader, in one of four ways.
 fn strike(cluster: &mut Cluster, leader: Start, way: u64) {
     match way {
         0 => drop(cluster.run(0, &["move", ROLE, ["b", "c", "a"][leader.node]])),
         1 => cluster.leads[leader.node] = None,
-        2 => signal(guard_of(cluster, leader.node), SIGKILL),
+        2 => signal(cluster.guard(leader.node), SIGKILL),
         _ => signal(leader.main, SIGKILL),
     }
 }
@@ -70,7 +65,7 @@ fn the_guard_has_no_word_of_the_program_in_its_command_line() {
     let mut cluster = cluster_without_cgroups();
     cluster.lead(0);
     cluster.await_start_after(0);
-    let line = std::fs::read(format!("/proc/{}/cmdline", guard_of(&cluster, 0))).unwrap();
+    let line = std::fs::read(format!("/proc/{}/cmdline", cluster.guard(0))).unwrap();
     assert_eq!(line, b"role-guard\0guard\0");
 }
 
@@ -95,7 +90,7 @@ fn a_daemon_of_the_script_that_has_executed_lead_is_spared() {
 fn a_daemon_lives_on_if_lead_and_guard_die_at_once() {
     let mut cluster = cluster_without_cgroups();
     let first = cluster.lead_everywhere();
-    let guard = guard_of(&cluster, 0);
+    let guard = cluster.guard(0);
     cluster.leads[0].as_ref().unwrap().signal(SIGSTOP);
     signal(guard, SIGKILL);
     cluster.leads[0] = None;

@@ -3,8 +3,7 @@
 use crate::args::WantedNode;
 use crate::cluster::{SETTINGS_FILE, suggestion};
 use crate::exit::Failure;
-use crate::peers::Credentials;
-use crate::peers::{self, Answers, PeerError};
+use crate::peers::{self, Answers, Credentials, PeerError};
 use crate::protocol::{MemberReport, NodeReport, PeerRequest, Spare, TableReport, UNKNOWN_REQUEST};
 use crate::roster::Roster;
 use crate::settings::{Member, check_members};

@@ -13,18 +13,9 @@ use crate::exit::Failure;
 use crate::protocol::{ClusterStatus, Request, Response};
 use crate::socket::LocalService;
 
-/// The nodes whose reports a status includes.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum StatusScope {
-    OwnNode,
-    AllNodes,
-}
-
-fn ask_status(service: &LocalService, scope: StatusScope) -> Result<ClusterStatus, Failure> {
-    status_for(
-        service,
-        &Request::Status { asks_nodes: scope == StatusScope::AllNodes, checks_data: false },
-    )
+/// Returns the status as this node sees it, without asking the others.
+fn own_status(service: &LocalService) -> Result<ClusterStatus, Failure> {
+    status_for(service, &Request::Status { asks_nodes: false, checks_data: false })
 }
 
 fn status_for(service: &LocalService, request: &Request) -> Result<ClusterStatus, Failure> {

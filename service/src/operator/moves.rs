@@ -1,12 +1,11 @@
 //! `regent move` and `regent drain`. Both wait until the programs have stopped.
 
-use super::ask_status;
+use super::own_status;
 use crate::args::{DrainArgs, MoveArgs};
 use crate::cluster::{Cluster, Place, unknown_node};
 use crate::election::beat;
 use crate::exit::{self, Failure, Outcome};
 use crate::log;
-use crate::operator::StatusScope;
 use crate::protocol::{Request, Response, RoleStatus};
 use crate::socket::{LocalService, RETRY_INTERVAL};
 use interregnum_core::{LocalTime, Span};
@@ -23,11 +22,7 @@ const fn patience(cluster: &Cluster) -> Span {
 
 /// Fails with a hint if the cluster has no such member. Only the service knows of changes.
 fn require_member(service: &LocalService, name: &str) -> Result<(), Failure> {
-    let names: Vec<_> = ask_status(service, StatusScope::OwnNode)?
-        .nodes
-        .into_iter()
-        .map(|node| node.name)
-        .collect();
+    let names: Vec<_> = own_status(service)?.nodes.into_iter().map(|node| node.name).collect();
     let is_member = names.iter().any(|known| known == name);
     is_member.then_some(()).ok_or_else(|| unknown_node(name, names.iter().map(String::as_str)))
 }
@@ -54,7 +49,7 @@ pub(crate) fn move_role(place: &Place, args: &MoveArgs) -> Outcome {
                 Err(failure) => return Err(failure),
             }
         }
-        let status = ask_status(&service, StatusScope::OwnNode)?;
+        let status = own_status(&service)?;
         let has_moved = |other: &&RoleStatus| {
             other.role == role.as_str() && other.leader.as_ref() == Some(target)
         };
@@ -105,7 +100,7 @@ pub(crate) fn drain(place: &Place, args: &DrainArgs) -> Outcome {
     let target = &args.target;
     require_member(&service, target)?;
     let is_there = |role: &RoleStatus| role.holder.as_ref() == Some(target);
-    let mut led = ask_status(&service, StatusScope::OwnNode)?.roles;
+    let mut led = own_status(&service)?.roles;
     led.retain(is_there);
     give_order(&service, args, patience(&cluster))?;
     if args.undo {
@@ -114,7 +109,7 @@ pub(crate) fn drain(place: &Place, args: &DrainArgs) -> Outcome {
     }
     let give_up_at = now().after(patience(&cluster));
     while now() < give_up_at {
-        let status = ask_status(&service, StatusScope::OwnNode)?;
+        let status = own_status(&service)?;
         let is_involved = |role: &RoleStatus| is_there(role) || role.waiting.contains(target);
         if status.has_majority && !status.roles.iter().any(is_involved) {
             let was_led = |role: &&RoleStatus| led.iter().any(|old| old.role == role.role);

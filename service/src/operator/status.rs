@@ -1,13 +1,12 @@
 //! `regent status`.
 
-use super::ask_status;
 use super::restart::await_restartable;
+use super::status_for;
 use crate::args::{Format, StatusArgs};
 use crate::cluster::{Cluster, Place};
 use crate::exit::{self, Failure, Outcome};
 use crate::log;
-use crate::operator::StatusScope;
-use crate::protocol::{ClusterStatus, NodeState, NodeStatus, RoleStatus, UNWANTED};
+use crate::protocol::{ClusterStatus, NodeState, NodeStatus, Request, RoleStatus, UNWANTED};
 use crate::settings::Member;
 use crate::socket::LocalService;
 use interregnum_core::Span;
@@ -17,7 +16,7 @@ pub(crate) fn status(place: &Place, args: &StatusArgs) -> Outcome {
     let service = LocalService::find(&cluster, place)?;
     let mut status = match args.wait_restartable {
         true => await_restartable(&service, cluster.settings.term, args.timeout)?,
-        false => ask_status(&service, StatusScope::AllNodes)?,
+        false => status_for(&service, &Request::Status { asks_nodes: true, checks_data: false })?,
     };
     if let Some(name) = args.role {
         status.roles.retain(|role| role.role == name.as_str());
@@ -34,17 +33,8 @@ pub(crate) fn status(place: &Place, args: &StatusArgs) -> Outcome {
 
 fn unknown_role(name: &str, status: &ClusterStatus) -> RoleStatus {
     let no_majority = || format!("node {} has no majority", status.node);
-    RoleStatus {
-        role: name.to_owned(),
-        leader: None,
-        holder: None,
-        epoch: None,
-        pid: None,
-        has_cgroup: None,
-        waiting: Vec::new(),
-        reason: Some(if status.has_majority { UNWANTED.to_owned() } else { no_majority() }),
-        term_ends_in_ms: None,
-    }
+    let reason = if status.has_majority { UNWANTED.to_owned() } else { no_majority() };
+    RoleStatus { role: name.to_owned(), reason: Some(reason), ..RoleStatus::default() }
 }
 
 fn text(status: &ClusterStatus) -> String {

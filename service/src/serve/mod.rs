@@ -42,8 +42,7 @@ use crate::{address, log};
 use hooks::Hooks;
 use interregnum_core::ProcessId;
 use interregnum_core::leadership::RoleName;
-use interregnum_host::fill_empty_slots;
-use interregnum_host::{ClusterSettings, ConnectionCounters, Node, now};
+use interregnum_host::{ClusterSettings, ConnectionCounters, Node, fill_empty_slots, now};
 use kill_time::KillTimeFile;
 use programs::Programs;
 use state::Shared;
@@ -58,20 +57,16 @@ pub(crate) fn serve(place: &Place, args: &ServeArgs) -> Outcome {
     let keys = start::check_files(&cluster, &own)?;
     let name = own.name.clone();
     let address = cluster.listening_address(&own)?;
+    let sender = Credentials { cluster: &cluster, keys: &keys };
     if args.check {
         start::check_room(&cluster, &own)?;
-        start::check_ports(
-            Credentials { cluster: &cluster, keys: &keys },
-            &own,
-            address,
-            args.metrics,
-        )?;
+        start::check_ports(sender, &own, address, args.metrics)?;
         start::check_data(&cluster, &own)?;
         log::result(format!("Node {name} can start, and would listen at {address}."));
         return Ok(exit::SUCCESS);
     }
     if start::is_without_id(&cluster, &own)? {
-        spare::await_id(Credentials { cluster: &cluster, keys: &keys }, &own, address)?;
+        spare::await_id(sender, &own, address)?;
     }
     let mut folder = start::open_data(&cluster, &own)?.with_synced_count();
     fill_empty_slots(

@@ -1,7 +1,6 @@
 //! Tries if this node reaches the future members. Requests must be answered at once, so a thread does it.
 
-use crate::peers;
-use crate::peers::Credentials;
+use crate::peers::{self, Credentials};
 use crate::protocol::{MemberReport, PeerRequest};
 use crate::settings::Member;
 use std::collections::VecDeque;

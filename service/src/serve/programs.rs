@@ -36,7 +36,7 @@ pub(super) struct Caller {
 }
 
 /// The part of a program's state that a restart of the service loses.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Program {
     pub(super) role: Option<RoleName>,
     /// The number of its newest connection.
@@ -57,19 +57,7 @@ pub(super) struct Program {
 
 impl Program {
     fn new(role: &str, kill_at: Option<LocalTime>) -> Self {
-        let role = RoleName::new(role);
-        let standing = Standing::default();
-        Self {
-            role,
-            connection: 0,
-            sender: None,
-            heard_at: now(),
-            kill_at,
-            clock_lag: None,
-            lacks_cgroup: false,
-            is_done: false,
-            standing,
-        }
+        Self { role: RoleName::new(role), heard_at: now(), kill_at, ..Self::default() }
     }
 
     fn is_silent(&self, term: Span, now: LocalTime) -> bool {

@@ -37,7 +37,7 @@ pub(super) struct Transition {
     pub(super) previous: Option<(NodeId, Cause)>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Table {
     term: Span,
     /// The longest term of any session so far.
@@ -59,17 +59,7 @@ pub(super) fn patience(term: Span) -> Span {
 
 impl Table {
     pub(super) fn new(term: Span) -> Self {
-        let sessions = BTreeMap::new();
-        let roles = BTreeMap::new();
-        Self {
-            term,
-            longest_term: term,
-            applied: LogSlot::default(),
-            progress_at: None,
-            resumed_at: LocalTime(0),
-            sessions,
-            roles,
-        }
+        Self { term, longest_term: term, ..Self::default() }
     }
 
     /// Copies the table of node `me`. Returns the changes of leaders, or `None` if the log has not grown.

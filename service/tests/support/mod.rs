@@ -134,7 +134,7 @@ pub(crate) struct Cluster {
     /// The `regent lead` of each node that runs [`STUBBORN`].
     pub(crate) leads: [Option<Process>; 6],
     /// The command that starts processes from now on.
-    pub(crate) binary: PathBuf,
+    pub(crate) binary: String,
     pub(crate) links: Links,
     pub(crate) addresses: [SocketAddr; 6],
     network: Option<Network>,
@@ -144,18 +144,23 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     /// Founds a cluster with these options of `regent init`. No service runs yet.
-    pub(crate) fn found(binary: &Path, options: &[&str]) -> Self {
+    pub(crate) fn found(options: &[&str]) -> Self {
+        Self::found_by(REGENT, options)
+    }
+
+    /// Like [`Self::found`], with the command of any release.
+    pub(crate) fn found_by(binary: &str, options: &[&str]) -> Self {
         Self::found_with(binary, options, fast_folder(), false)
     }
 
     /// Founds a cluster in the usual temporary folder, so that writes can be measured, and kills can hit a sync.
-    pub(crate) fn found_on_disk(binary: &Path, options: &[&str]) -> Self {
+    pub(crate) fn found_on_disk(binary: &str, options: &[&str]) -> Self {
         Self::found_with(binary, options, tempfile::tempdir().unwrap(), false)
     }
 
     /// Founds a cluster whose nodes have network namespaces.
     pub(crate) fn found_on_network(options: &[&str]) -> Self {
-        Self::found_with(Path::new(REGENT), options, tempfile::tempdir().unwrap(), true)
+        Self::found_with(REGENT, options, tempfile::tempdir().unwrap(), true)
     }
 
     /// Starts a cluster whose nodes have network namespaces and host names. Computer `d` has only the two files.
@@ -202,7 +207,7 @@ impl Cluster {
         self.network.as_ref().unwrap()
     }
 
-    fn found_with(binary: &Path, options: &[&str], folder: TempDir, has_network: bool) -> Self {
+    fn found_with(binary: &str, options: &[&str], folder: TempDir, has_network: bool) -> Self {
         static COUNT: AtomicU8 = AtomicU8::new(0);
         // Each cluster has loopback addresses of its own, so that ports never collide.
         let number = COUNT.fetch_add(1, Relaxed);
@@ -256,12 +261,12 @@ impl Cluster {
     }
 
     /// Gives a computer a new disk, and starts a spare there.
-    pub(crate) fn join(&mut self, node: usize, options: &[&str]) {
+    pub(crate) fn join(&mut self, node: usize) {
         self.kill_computer(node);
         let _ = fs::remove_dir_all(self.path(COMPUTERS[node]).join(COMPUTERS[node]));
         self.copy_settings(COMPUTERS[node]);
         self.succeed(node, &["join", &self.list(&[node])]);
-        self.serve(node, options);
+        self.serve(node, &[]);
     }
 
     /// Makes these nodes the members, by a command on the computer of the last one.
@@ -272,7 +277,7 @@ impl Cluster {
 
     /// Starts a cluster with this term.
     pub(crate) fn start(term: &str) -> Self {
-        let mut cluster = Self::found(Path::new(REGENT), &["--term", term]);
+        let mut cluster = Self::found(&["--term", term]);
         cluster.serve_all(&[]);
         cluster
     }
@@ -313,7 +318,7 @@ impl Cluster {
     }
 
     /// Returns a command that runs a program on a node's computer.
-    pub(crate) fn command_of(&self, node: usize, program: &Path) -> Command {
+    pub(crate) fn command_of(&self, node: usize, program: &str) -> Command {
         let processes =
             self.cgroup.as_ref().map(|cgroup| cgroup.join(COMPUTERS[node]).join("cgroup.procs"));
         // Children inherit ignored signals, such as SIGHUP under `nohup`, and a shell cannot change them.
@@ -359,10 +364,7 @@ impl Cluster {
 
     /// Starts another program than `regent`, like [`Self::spawn`].
     pub(crate) fn spawn_program(&self, node: usize, words: &[&str], log: &str) -> Process {
-        Process::spawn(
-            self.command_of(node, Path::new(words[0])).args(&words[1..]),
-            &self.path(log),
-        )
+        Process::spawn(self.command_of(node, words[0]).args(&words[1..]), &self.path(log))
     }
 
     /// Starts the service of a node. Its log is `a.log` and so on.
@@ -421,6 +423,11 @@ impl Cluster {
             self.await_waiting(node);
         }
         start
+    }
+
+    /// Waits for the guard of a node's `regent lead`, and returns its id.
+    pub(crate) fn guard(&self, node: usize) -> i32 {
+        wait_for("a guard", || self.leads[node].as_ref()?.guard())
     }
 
     pub(crate) fn await_waiting(&self, count: usize) {
