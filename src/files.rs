@@ -14,7 +14,6 @@ const TEMPORARY_DIGITS: usize = 8;
 /// The most bytes of a file that are held in memory for its hash. Stored hashes depend on this number.
 const HASHED_BYTES: u64 = 16 << 20;
 
-/// Returns the hash of a file's content.
 pub(crate) fn hash_of(path: &Path) -> io::Result<Fingerprint> {
     let file = fs::File::open(path)?;
     let mut hasher = FingerprintHasher::default();
@@ -60,6 +59,15 @@ pub(crate) fn persist(file: NamedTempFile, path: &Path) -> Result<(), String> {
     })
 }
 
+/// Replaces the file `name` in `folder`. The text is synced before it gets that name, but the folder is not.
+pub(crate) fn replace_synced(folder: &Path, name: &str, text: &str) -> Result<(), String> {
+    let path = folder.join(name);
+    let with_path = |error| write_error(&path, &error);
+    let file = write_temporary_file(folder, text).map_err(with_path)?;
+    file.as_file().sync_all().map_err(with_path)?;
+    persist(file, &path)
+}
+
 /// Makes the names in a folder survive a power failure. Windows and some file systems cannot do that, which is no error.
 pub(crate) fn sync_folder(folder: &Path) {
     if let Ok(folder) = fs::File::open(or_current_folder(folder)) {
@@ -67,7 +75,6 @@ pub(crate) fn sync_folder(folder: &Path) {
     }
 }
 
-/// Writes a temporary file with this text.
 pub(crate) fn write_temporary_file(folder: &Path, text: &str) -> io::Result<NamedTempFile> {
     fs::create_dir_all(folder)?;
     let mut file = temporary_file(folder)?;
@@ -121,7 +128,6 @@ fn temporary_builder(mode: u32) -> tempfile::Builder<'static, 'static> {
     builder
 }
 
-/// Returns true if this is the name of a temporary file.
 pub(crate) fn is_temporary_name(name: &str) -> bool {
     name.strip_prefix(TEMPORARY_PREFIX).is_some_and(|rest| rest.len() == TEMPORARY_DIGITS)
 }
@@ -136,7 +142,6 @@ pub(crate) fn write_error(path: &Path, error: &io::Error) -> String {
     format!("{}; {advice}", path_error(path, error))
 }
 
-/// Returns the error message for a folder that cannot be used.
 fn folder_error(folder: &Path, reason: &str) -> String {
     let folder = folder.display();
     format!(
@@ -161,7 +166,6 @@ pub(crate) fn plain_io_error(error: &io::Error) -> String {
     }
 }
 
-/// Removes the error number from a message of the operating system.
 pub(crate) fn without_error_number(text: &str) -> &str {
     text.split_once(" (os error ").map_or(text, |(plain, _)| plain)
 }

@@ -23,7 +23,7 @@ pub struct Io {
 }
 
 /// The state of standard output.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 enum StdoutState {
     Open,
     /// The reader has closed it, as `head` does. That is no error.
@@ -93,12 +93,10 @@ impl Io {
         self.stderr_style
     }
 
-    /// Returns true if standard error is a terminal.
     pub(crate) const fn is_stderr_terminal(&self) -> bool {
         self.is_stderr_terminal
     }
 
-    /// Returns true if the command handles the signals of the process.
     pub(crate) const fn handles_signals(&self) -> bool {
         self.uses_process_streams
     }
@@ -131,7 +129,6 @@ impl Io {
         self.print_note(&format!("{}\n", self.stderr_style.printable(line)));
     }
 
-    /// Prints the path of a report.
     pub(crate) fn print_report_path(&mut self, page: &Path) {
         // If both streams are the same terminal, earlier results must appear first.
         self.flush();
@@ -232,15 +229,6 @@ impl Write for Io {
             self.record_failure(&error);
         }
         Ok(())
-    }
-}
-
-impl std::fmt::Debug for Io {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Io")
-            .field("stdout_style", &self.stdout_style)
-            .field("stdout_state", &self.stdout_state)
-            .finish()
     }
 }
 

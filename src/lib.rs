@@ -61,7 +61,9 @@ pub fn run_command(registry: Registry) -> ExitCode {
 /// Runs the command of another program with the process's own arguments, streams and signals.
 pub fn run_program(program: &Program) -> ExitCode {
     let mut io = Io::standard_streams();
-    silence_panics();
+    // Panics are reported as results: a panic of a machine appears in the results of its run, and a panic of the simulator
+    // ends the command with a message. So the usual output of a panic is printed only if `RUST_BACKTRACE` is set.
+    record_panic_places(std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0"));
     #[cfg(unix)]
     signals::survive_file_limit();
     let exit = run_program_with_args(program, std::env::args_os(), &mut io);
@@ -76,7 +78,8 @@ where
     I: IntoIterator,
     I::Item: Into<OsString> + Clone,
 {
-    let mut args = match args::parse_args(program, args) {
+    let words: Vec<OsString> = args.into_iter().map(Into::into).collect();
+    let mut args = match args::parse_args(program, &words) {
         Ok(args) => args,
         Err(error) => return io.print_parser_output(&error),
     };
@@ -91,7 +94,7 @@ where
             own = Some(with_programs);
             workload = of_file;
         }
-        args.apply_workload(workload.as_deref()).map_err(str::trim_end)?;
+        args.apply_workload(workload.as_deref())?;
         if let Some(path) = &args.module {
             own = Some(input::module::program_with_module(program, path)?);
         }
@@ -101,10 +104,4 @@ where
         Err(CliError::new(Exit::Internal, format!("internal error: {}", panic_message(&*panic))))
     });
     io.finish(result)
-}
-
-/// Panics are reported as results: a panic of a machine appears in the results of its run, and a panic of the simulator
-/// ends the command with a message. So the usual output of a panic is printed only if `RUST_BACKTRACE` is set.
-fn silence_panics() {
-    record_panic_places(std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0"));
 }

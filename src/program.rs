@@ -2,11 +2,10 @@
 
 use crate::version::{Subject, Version};
 use interregnum_core::Fingerprint;
-use interregnum_reports::explanation::NodeNames;
 use interregnum_reports::{ScenarioInfo, shell_quoted};
 use interregnum_sim::campaign::SimulatorFailure;
 use interregnum_sim::registry::{AnySystem, LoadedScenario, Registry};
-use interregnum_sim::scenario::replay_hash;
+use interregnum_sim::scenario::{Scenario, replay_hash};
 use std::fmt::Display;
 use std::path::Path;
 
@@ -101,7 +100,6 @@ impl Program {
         self.registry.iter().all(|system| system.profile().may_be_refused)
     }
 
-    /// Describes a run that has ended without an outcome.
     pub(crate) fn describe_error(
         &self,
         scenario: impl Display,
@@ -131,16 +129,17 @@ impl Program {
         )
     }
 
-    /// Describes a scenario for reports, with the notation of its system.
-    pub(crate) fn scenario_info(&self, path: &Path, loaded: &LoadedScenario) -> ScenarioInfo {
-        let notation =
-            self.registry.find(&loaded.scenario.system).map(|system| system.description().notation);
-        ScenarioInfo::new(&path.display().to_string(), &loaded.scenario, loaded.hash)
-            .with_notation(notation.unwrap_or_default())
+    /// Takes a scenario that was loaded with this program's registry.
+    pub(crate) fn system_of(&self, scenario: &Scenario) -> &dyn AnySystem {
+        self.registry
+            .find(&scenario.system)
+            .expect("a scenario with an unknown system is not loaded")
     }
 
-    pub(crate) fn node_names(&self, loaded: &LoadedScenario) -> NodeNames {
-        let system = self.registry.find(&loaded.scenario.system);
-        system.map(|system| NodeNames::of(system.description().node_kinds)).unwrap_or_default()
+    /// Describes a scenario for reports, with the notation of its system.
+    pub(crate) fn scenario_info(&self, path: &Path, loaded: &LoadedScenario) -> ScenarioInfo {
+        let notation = self.system_of(&loaded.scenario).description().notation;
+        ScenarioInfo::new(&path.display().to_string(), &loaded.scenario, loaded.hash)
+            .with_notation(notation)
     }
 }

@@ -40,7 +40,6 @@ impl StatusLine {
         Self { bar, prints_lines, last_shown: Mutex::new(Instant::now()) }
     }
 
-    /// Returns true if each update is a line in a log.
     pub(crate) const fn prints_lines(&self) -> bool {
         self.prints_lines
     }
@@ -73,7 +72,6 @@ impl StatusLine {
         }
     }
 
-    /// Removes the line.
     pub(crate) fn clear(&self) {
         if let Some(bar) = &self.bar {
             bar.finish_and_clear();
@@ -125,7 +123,6 @@ impl RunProgress {
         Self::start(io, total, quiet, Some(AtomicU64::new(0)))
     }
 
-    /// Counts a planted bug as done.
     pub(crate) fn finish_bug(&self) {
         if let Some(finished) = &self.finished_bugs {
             finished.fetch_add(1, Ordering::Relaxed);
@@ -157,7 +154,6 @@ impl RunProgress {
         self.total > 1
     }
 
-    /// Counts a failure.
     pub(crate) fn record_failure(&self) {
         let failed = self.failure_count.fetch_add(1, Ordering::Relaxed) + 1;
         if let Some(bar) = &self.line.bar {

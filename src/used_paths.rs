@@ -1,44 +1,27 @@
 //! The real files that programs use in a campaign. A build without real programs never has such a value.
 
-#[cfg(all(
-    feature = "programs",
-    target_os = "linux",
-    target_arch = "x86_64",
-    target_env = "gnu"
-))]
-pub(crate) use interregnum_linux::{FileWatch as UsedPaths, RealPath};
-
-#[cfg(not(all(
-    feature = "programs",
-    target_os = "linux",
-    target_arch = "x86_64",
-    target_env = "gnu"
-)))]
-pub(crate) use unavailable::{RealPath, UsedPaths};
-
-#[cfg(not(all(
-    feature = "programs",
-    target_os = "linux",
-    target_arch = "x86_64",
-    target_env = "gnu"
-)))]
-mod unavailable {
-    #[derive(Debug)]
-    pub(crate) enum UsedPaths {}
-
-    #[derive(Debug)]
-    pub(crate) struct RealPath {
-        pub(crate) seen: String,
-        pub(crate) real: std::path::PathBuf,
+cfg_select! {
+    all(feature = "programs", target_os = "linux", target_arch = "x86_64", target_env = "gnu") => {
+        pub(crate) use interregnum_linux::{FileWatch as UsedPaths, RealPath};
     }
+    _ => {
+        #[derive(Debug)]
+        pub(crate) enum UsedPaths {}
 
-    impl UsedPaths {
-        pub(crate) fn mounts(&self) -> Vec<RealPath> {
-            match *self {}
+        #[derive(Debug)]
+        pub(crate) struct RealPath {
+            pub(crate) seen: String,
+            pub(crate) real: std::path::PathBuf,
         }
 
-        pub(crate) fn take_used_paths(&self) -> Vec<(&str, RealPath)> {
-            match *self {}
+        impl UsedPaths {
+            pub(crate) fn mounts(&self) -> Vec<RealPath> {
+                match *self {}
+            }
+
+            pub(crate) fn take_used_paths(&self) -> Vec<(&str, RealPath)> {
+                match *self {}
+            }
         }
     }
 }

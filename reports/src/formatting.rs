@@ -53,7 +53,6 @@ pub fn format_time(nanos: u64) -> String {
     }
 }
 
-/// Rounds a number down to three digits.
 pub(crate) const fn three_digits(value: u64) -> u64 {
     let mut unit = 1;
     while value / unit >= 1_000 {
@@ -132,7 +131,6 @@ pub(crate) fn quoted_bytes(bytes: &[u8]) -> String {
     }
 }
 
-/// Returns the text for a finding.
 pub(crate) const fn finding_text(finding: Finding) -> &'static str {
     match finding {
         Finding::Held => "held",
@@ -144,7 +142,6 @@ pub(crate) const fn finding_text(finding: Finding) -> &'static str {
     }
 }
 
-/// Returns the text for the result of a run.
 pub(crate) const fn observed_text(observed: &Observed) -> &'static str {
     match observed {
         Observed::Held => "held",
@@ -155,7 +152,6 @@ pub(crate) const fn observed_text(observed: &Observed) -> &'static str {
     }
 }
 
-/// Returns the text for a kind of highlight.
 pub(crate) const fn highlight_text(kind: HighlightKind) -> &'static str {
     match kind {
         HighlightKind::FaultBegan => "fault begins",

@@ -1,6 +1,7 @@
 //! Creates results with hostile texts, for the tests of reports.
 
 use crate::audit::{AuditResults, AuditedBug, BugDescription, ExemptBug, SoundTwin};
+use crate::json::CommandResults;
 use crate::{KeptRun, RunRecord, ScenarioInfo, ScenarioSummary};
 use interregnum_core::Fingerprint;
 use interregnum_sim::campaign::Seeds;
@@ -96,12 +97,8 @@ pub(crate) fn scenario() -> Scenario {
 
 /// Returns the summary of a scenario with these runs, of which `seeds` were requested.
 pub(crate) fn summary(title: &str, seeds: u64, outcomes: &[Outcome]) -> ScenarioSummary {
-    summary_of(
-        "folder/a,b:c.json",
-        &Scenario { title: title.to_owned(), ..scenario() },
-        seeds,
-        outcomes,
-    )
+    let scenario = Scenario { title: title.to_owned(), ..scenario() };
+    summary_of("folder/a,b:c.json", &scenario, seeds, outcomes)
 }
 
 /// Returns the summary of a scenario that expects its planted bug to violate a property, with a run for each result.
@@ -149,6 +146,11 @@ pub(crate) fn summaries() -> Vec<ScenarioSummary> {
         summary("cut short", 5, &[held]),
         summary("never run", 1, &[]),
     ]
+}
+
+/// Returns the results of a command that was interrupted, and has ended with a hostile error.
+pub(crate) fn results(summaries: &[ScenarioSummary]) -> CommandResults<'_> {
+    CommandResults { summaries, interrupted: true, error: Some(HOSTILE), doubts: &[] }
 }
 
 /// Returns a line of a trace in which every text is hostile.

@@ -9,15 +9,10 @@ use interregnum_sim::scenario::nearest_name;
 use std::ffi::OsString;
 
 /// Parses the arguments. An error may be a request for help or the version.
-pub(crate) fn parse_args<I>(program: &Program, args: I) -> Result<Args, clap::Error>
-where
-    I: IntoIterator,
-    I::Item: Into<OsString> + Clone,
-{
-    let args: Vec<OsString> = args.into_iter().map(Into::into).collect();
-    let mut matches = parser(program).try_get_matches_from(&args).map_err(|error| {
+pub(crate) fn parse_args(program: &Program, args: &[OsString]) -> Result<Args, clap::Error> {
+    let mut matches = parser(program).try_get_matches_from(args).map_err(|error| {
         let error = with_printable_values(without_file_tip(error));
-        with_nearest_subcommand(parser(program), &args, error)
+        with_nearest_subcommand(parser(program), args, error)
     })?;
     let has_paths = matches.subcommand().is_some_and(|(name, own)| {
         ["run", "fuzz"].contains(&name)
@@ -49,7 +44,6 @@ impl Args {
     }
 }
 
-/// Returns the parser for all subcommands and options.
 pub(crate) fn parser(program: &Program) -> clap::Command {
     Args::command()
         .name(program.name.clone())

@@ -56,41 +56,41 @@ impl WorkloadArgs {
         default: Option<&str>,
     ) -> Result<(), &'static str> {
         if self.no_faults && !has_programs {
-            return Err("`--no-faults` needs `--programs`\n");
+            return Err("`--no-faults` needs `--programs`");
         }
         let mut workload = self.workload.as_deref();
         if workload.is_none() && !self.has_paths {
             workload = default;
         }
         if self.model.is_some() && workload != Some(TRANSACTIONS) {
-            return Err("`--model` needs `--workload txn-list-append`\n");
+            return Err("`--model` needs `--workload txn-list-append`");
         }
         let Some(workload) = workload else {
             if !self.further_faults.is_empty() {
                 return Err(
-                    "`--further-faults` needs `--programs`, and `--workload` if that file has a client\n",
+                    "`--further-faults` needs `--programs`, and `--workload` if that file has a client",
                 );
             }
             if paths.is_empty() {
                 return Err(
-                    "the file of `--programs` has a client, so name a `--workload` or a scenario file\n",
+                    "the file of `--programs` has a client, so name a `--workload` or a scenario file",
                 );
             }
             return Ok(());
         };
         let nodes = if has_module && !self.further_faults.is_empty() {
             return Err(
-                "`--further-faults` is for `--programs`; a module gets crashes and power failures with `--durable`\n",
+                "`--further-faults` is for `--programs`; a module gets crashes and power failures with `--durable`",
             );
         } else if has_module {
             Nodes::Module { count: self.nodes.unwrap_or(DEFAULT_NODES), is_durable: self.durable }
         } else if !has_programs {
             return Err(
-                "`--workload` needs a program to run; name it with `--programs FILE` or `--module node.wasm`\n",
+                "`--workload` needs a program to run; name it with `--programs FILE` or `--module node.wasm`",
             );
         } else if self.nodes.is_some() || self.durable {
             return Err(
-                "`--nodes` and `--durable` are for a module; the file of `--programs` counts the nodes, and their faults include crashes\n",
+                "`--nodes` and `--durable` are for a module; the file of `--programs` counts the nodes, and their faults include crashes",
             );
         } else if self.no_faults {
             Nodes::ProgramsWithoutFaults

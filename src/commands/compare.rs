@@ -9,12 +9,10 @@ use crate::io::Io;
 use crate::output::report_folder::{claim_folder, store_failure, write_report};
 use crate::signals::{catch_interrupts, is_interrupted};
 use interregnum_core::Span;
-use interregnum_reports::compare::ComparisonDetails;
 use interregnum_reports::compare::{ComparisonResults, ComparisonRow, FailureReport};
 use interregnum_reports::doubts::InconclusiveRuns;
-use interregnum_reports::shell_quoted;
 use interregnum_reports::terminal::TerminalStyle;
-use interregnum_reports::{Distributions, Sample};
+use interregnum_reports::{Distributions, Sample, shell_quoted};
 use interregnum_sim::campaign::Seeds;
 use interregnum_sim::campaign::compare::{
     ComparedSystem, Comparison, Measurements, SettingEvaluation, UnfitSystem,
@@ -40,28 +38,23 @@ pub(crate) fn compare(program: &Program, args: &CompareArgs, io: &mut Io) -> Cli
     if io.handles_signals() {
         catch_interrupts();
     }
-    let (compared, details) = run_comparison(program, args, &scenarios, io)?;
-    let json = format!("{:#}\n", details.json(&compared));
+    let compared = run_comparison(program, args, &scenarios, io)?;
+    let json = format!("{:#}\n", compared.json());
     if let Some(out) = &args.out {
         for failure in compared.failures() {
             if let Err(error) = store_failure(out, &failure.file, io) {
                 io.fail(Exit::Usage, &error);
             }
         }
-        match write_report(
-            out,
-            "compare.json",
-            &json,
-            Ok(vec![details.page(&compared, &program.version)]),
-            io,
-        ) {
+        let page = compared.page(&program.version);
+        match write_report(out, "compare.json", &json, Ok(vec![page]), io) {
             Ok(page) => io.print_report_path(&page),
             Err(error) => io.fail(Exit::Usage, &error),
         }
     }
     match args.format {
         Format::Human => {
-            io.print(&details.text(io.style(), &compared));
+            io.print(&compared.text(io.style()));
             io.print(&describe_failures(program, args, &compared, io.style()));
         }
         Format::Json => io.print(&json),
@@ -69,10 +62,10 @@ pub(crate) fn compare(program: &Program, args: &CompareArgs, io: &mut Io) -> Cli
     if compared.interrupted {
         io.fail(Exit::INTERRUPTED, "interrupted; the results cover only the seeds that were run");
     }
-    for doubt in &details.doubts {
+    for doubt in &compared.doubts {
         io.print_error(&format!("inconclusive: {doubt}"));
     }
-    Ok(Exit::of_verdict(Some(compared.verdict(&details.doubts))))
+    Ok(Exit::of_verdict(Some(compared.verdict())))
 }
 
 /// A row of the comparison.
@@ -139,7 +132,7 @@ fn has_same_system(one: &Scenario, other: &Scenario) -> bool {
         && one.mutant == other.mutant
         && one.settings == other.settings
         && json!(one.node_settings) == json!(other.node_settings)
-        && one.workload.clone() == other.workload.clone()
+        && one.workload == other.workload
 }
 
 fn is_same_cluster(one: &Cluster, other: &Cluster) -> bool {
@@ -190,7 +183,7 @@ fn run_comparison(
     args: &CompareArgs,
     scenarios: &[(PathBuf, LoadedScenario)],
     io: &mut Io,
-) -> Result<(ComparisonResults, ComparisonDetails), String> {
+) -> Result<ComparisonResults, String> {
     let rows = named_scenarios(program, args, scenarios, io)?;
     if args.seeds.count == 0 {
         return Err("a comparison needs at least one seed".to_owned());
@@ -199,8 +192,7 @@ fn run_comparison(
     let shares_faults = over.is_none() && files_share_faults(&rows, io)?;
     let mut entries = Vec::new();
     for NamedScenario { scenario, .. } in &rows {
-        let system = program.registry.find(&scenario.system);
-        let system = system.ok_or_else(|| format!("no system `{}`", scenario.system))?;
+        let system = program.system_of(scenario);
         entries.push(ComparedSystem { system, scenario: scenario.clone() });
     }
     let explain = |unfit| unfit_message(over, &rows, unfit);
@@ -231,40 +223,42 @@ fn run_comparison(
         ));
     }
     let mut figures = evaluation.figures.into_iter();
-    let to_row =
-        |(NamedScenario { name, scenario }, sum): (&NamedScenario, Measurements)| ComparisonRow {
-            name: name.clone(),
-            system: scenario.system.clone(),
-            substrate: scenario
-                .settings
-                .get("substrate")
-                .and_then(Value::as_str)
-                .map(str::to_owned),
+    let mut results = Vec::new();
+    for ((row, sum), distributions) in rows.iter().zip(measured).zip(distributions) {
+        let substrate = row.scenario.settings.get("substrate").and_then(Value::as_str);
+        results.push(ComparisonRow {
+            name: row.name.clone(),
+            system: row.scenario.system.clone(),
+            substrate: substrate.map(str::to_owned),
             sum,
+            distributions,
             figures: figures.next().unwrap_or_default(),
-        };
+        });
+    }
+    let mut doubts = Vec::from_iter(results.iter().filter_map(ComparisonRow::doubt));
+    for ((row, result), runs) in rows.iter().zip(&results).zip(inconclusive) {
+        if let Some(doubt) = runs.doubt(&row.scenario, &result.sum) {
+            doubts.push(format!("{}: {doubt}", row.name));
+        }
+    }
     let has_random_faults = !shares_faults || rows[0].scenario.chaos.is_some();
     let names = |kinds: &[ChaosKind]| match has_random_faults {
         true => kinds.iter().map(|kind| kind.name().to_owned()).collect(),
         false => Vec::new(),
     };
-    let compared = ComparisonResults {
+    Ok(ComparisonResults {
         interrupted: is_interrupted(),
-        rows: rows.iter().zip(measured).map(to_row).collect(),
+        rows: results,
         kinds: names(&comparison.kinds),
         left_out: names(&comparison.left_out),
         setting: over.map(|over| over.field.clone()),
         optimum: evaluation.optimum,
         outage: shortest_outage,
-    };
-    let rows = rows.iter().zip(&compared.rows).zip(inconclusive);
-    let of_runs = rows.filter_map(|((named, row), runs)| {
-        Some(format!("{}: {}", row.name, runs.doubt(&named.scenario, &row.sum)?))
-    });
-    let doubts = compared.doubts().into_iter().chain(of_runs).collect();
-    let title = scenarios.first().map(|(_, it)| it.scenario.title.clone()).unwrap_or_default();
-    let has_own_faults = !shares_faults;
-    Ok((compared, ComparisonDetails { doubts, notes, distributions, has_own_faults, title }))
+        doubts,
+        notes,
+        has_own_faults: !shares_faults,
+        title: scenarios[0].1.scenario.title.clone(),
+    })
 }
 
 /// Explains why a row cannot be compared with the others.

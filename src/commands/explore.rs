@@ -145,7 +145,6 @@ pub(crate) fn explore(program: &Program, args: &ExploreArgs, io: &mut Io) -> Cli
     search(program, args, &scenarios, io)
 }
 
-/// Returns the reason why a scenario is not searched, if there is one.
 fn reason_to_skip(args: &ExploreArgs, scenario: &Scenario) -> Option<&'static str> {
     let Some(explore) = &scenario.explore else {
         return Some(match scenario.mutant {
@@ -165,7 +164,6 @@ fn reason_to_skip(args: &ExploreArgs, scenario: &Scenario) -> Option<&'static st
     )
 }
 
-/// Searches these scenarios in turn, and prints the results.
 pub(crate) fn search(
     program: &Program,
     args: &ExploreArgs,
@@ -272,7 +270,6 @@ fn search_one(
     })
 }
 
-/// Disables one reduction of a search.
 fn disable(reduction: SearchReduction, reductions: &mut Reductions) {
     *match reduction {
         SearchReduction::MootMessages => &mut reductions.moot_messages,

@@ -22,7 +22,6 @@ use crate::io::Io;
 use crate::output::report_folder::{is_campaign, withdraw_report};
 use rayon::{ThreadPool, ThreadPoolBuilder};
 
-/// Runs a subcommand.
 pub(crate) fn run(program: &Program, command: &Subcommand, io: &mut Io) -> CliResult {
     match command {
         Subcommand::Run(args) => run::run(program, args, io),
@@ -61,7 +60,6 @@ pub(crate) fn withdraw_earlier_report(command: &Subcommand, io: &mut Io) -> Resu
     }
 }
 
-/// Starts the threads that make the runs.
 fn start_threads(jobs: Option<u16>) -> Result<ThreadPool, String> {
     let threads = jobs.map_or(0, usize::from);
     ThreadPoolBuilder::new().num_threads(threads).build().map_err(|error| {

@@ -9,12 +9,10 @@ use crate::output::lock::lock_folder;
 use crate::output::report_folder::{
     self, JOURNAL_FILE, RESULT_FILES, RUN_RESULTS, is_campaign, is_report, last_results,
 };
-use interregnum_reports::Baseline;
-use interregnum_reports::documents;
 use interregnum_reports::documents::ReportFile;
-use interregnum_reports::format_count;
 use interregnum_reports::stored::{self, StoredResults};
 use interregnum_reports::terminal::TerminalStyle;
+use interregnum_reports::{Baseline, documents, format_count};
 use std::collections::BTreeMap;
 use std::fs;
 use std::io;

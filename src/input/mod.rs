@@ -176,7 +176,6 @@ fn print_skipped(skipped: &[PathBuf], io: &mut Io) {
     ));
 }
 
-/// Returns the error message for paths without any scenario.
 pub(crate) fn no_scenarios_message(program: &Program, paths: &[PathBuf]) -> String {
     let paths: Vec<_> = paths.iter().map(|path| path.display().to_string()).collect();
     let paths = paths.join(", ");
@@ -271,7 +270,6 @@ fn misuse_of_programs(program: &Program, file: &[u8]) -> Option<&'static str> {
     }
 }
 
-/// Prints the warnings about a scenario that can be run.
 pub(crate) fn print_warnings(program: &Program, path: &Path, loaded: &LoadedScenario, io: &mut Io) {
     if loaded.warnings.is_empty() {
         return;
@@ -283,7 +281,6 @@ pub(crate) fn print_warnings(program: &Program, path: &Path, loaded: &LoadedScen
     io.print_note(&text);
 }
 
-/// Reads and checks one scenario file.
 pub(crate) fn try_load_scenario(
     program: &Program,
     path: &Path,

@@ -36,12 +36,8 @@ mod available {
         let programs = match Programs::read(&bytes, here, &visible_entries(here)) {
             Ok(programs) => programs,
             Err(mistakes) => {
-                io.print_note(&format_problems(
-                    io.stderr_style(),
-                    &path.display().to_string(),
-                    &bytes,
-                    &mistakes,
-                ));
+                let name = path.display().to_string();
+                io.print_note(&format_problems(io.stderr_style(), &name, &bytes, &mistakes));
                 return Err(CliError::PRINTED);
             }
         };
@@ -88,7 +84,6 @@ mod available {
         Ok(Programs::default().into_system())
     }
 
-    /// Returns the JSON schema of the file.
     pub(crate) fn schema() -> Result<serde_json::Value, CliError> {
         Ok(Programs::schema())
     }

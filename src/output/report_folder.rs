@@ -238,7 +238,6 @@ pub(crate) fn store_failure(
     Ok(path)
 }
 
-/// Returns the path of a report's main page.
 pub(crate) fn main_page(folder: &Path) -> PathBuf {
     folder.join(MAIN_PAGE)
 }

@@ -5,11 +5,8 @@ use super::report_folder::{self, RUN_RESULTS};
 use crate::args::ResultFormat;
 use crate::files::{temporary_file, write_error};
 use crate::io::Io;
-use interregnum_reports::Baseline;
-use interregnum_reports::documents;
 use interregnum_reports::json::{CommandResults, RunDocument};
-use interregnum_reports::{RunRecord, github, junit};
-use std::fs::File;
+use interregnum_reports::{Baseline, RunRecord, documents, github, junit};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 use tempfile::NamedTempFile;
@@ -63,8 +60,6 @@ pub(crate) struct ResultOutput<'io> {
     format: ResultFormat,
     has_runs: bool,
     folder: Option<PendingReport>,
-    /// The lock on that folder, unless the command holds it.
-    _lock: Option<File>,
     version: &'io str,
     pub(crate) baseline: Option<Baseline>,
     /// The reason why the folder could not be written, if that happened.
@@ -72,19 +67,9 @@ pub(crate) struct ResultOutput<'io> {
 }
 
 impl<'io> ResultOutput<'io> {
-    /// Sends results to the folder `out`, if there is one, and to standard output in this format. Locks the folder.
+    /// Sends results to the folder `out`, if there is one, and to standard output in this format. The caller has locked
+    /// the folder.
     pub(crate) fn begin(
-        io: &'io mut Io,
-        format: ResultFormat,
-        out: Option<&Path>,
-        version: &'io str,
-    ) -> Result<Self, String> {
-        let lock = out.map(report_folder::claim_folder).transpose()?;
-        Ok(Self { _lock: lock, ..Self::begin_in_locked_folder(io, format, out, version)? })
-    }
-
-    /// Like [`Self::begin`], for a command that holds the lock.
-    pub(crate) fn begin_in_locked_folder(
         io: &'io mut Io,
         format: ResultFormat,
         out: Option<&Path>,
@@ -100,14 +85,12 @@ impl<'io> ResultOutput<'io> {
             format,
             has_runs: false,
             folder,
-            _lock: None,
             version,
             baseline: None,
             output_error: None,
         })
     }
 
-    /// Adds a run.
     pub(crate) fn add_run(&mut self, record: &RunRecord<'_>) {
         if self.format == ResultFormat::Json {
             let _ = RunDocument::resume(&mut *self.io, self.has_runs).write_run(record);
@@ -155,7 +138,7 @@ impl<'io> ResultOutput<'io> {
             }
             ResultFormat::Github => {
                 let summary = |max_bytes| {
-                    github::summary(results, self.baseline.as_ref(), self.version, max_bytes)
+                    github::summary(results, None, self.baseline.as_ref(), self.version, max_bytes)
                 };
                 let heading = github::heading("run", results.verdict(), results.error.is_some());
                 github_summary::publish(self.io, &heading, summary, &github::annotations(results));

@@ -18,7 +18,6 @@ static IS_CTRL_C: AtomicBool = AtomicBool::new(false);
 /// Signals within this time after the first one count as the same request. `timeout` sends each signal twice.
 const SAME_REQUEST_WITHIN: Duration = Duration::from_secs(1);
 
-/// Returns true if a signal has ended the command.
 pub(crate) fn is_interrupted() -> bool {
     IS_INTERRUPTED.load(Ordering::Relaxed)
 }

@@ -9,7 +9,6 @@ use std::sync::{Arc, OnceLock};
 /// Set by the first Ctrl-C. It exists as soon as the handlers do.
 static IS_INTERRUPTED: OnceLock<Arc<AtomicBool>> = OnceLock::new();
 
-/// Returns true if Ctrl-C has ended the command.
 pub(crate) fn is_interrupted() -> bool {
     IS_INTERRUPTED.get().is_some_and(|flag| flag.load(Ordering::Relaxed))
 }

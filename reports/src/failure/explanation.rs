@@ -40,7 +40,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 /// Ends the description of a reduced scenario that is perhaps far from the smallest one.
-pub(crate) const STOPPED_AT_BUDGET: &str =
+const STOPPED_AT_BUDGET: &str =
     " The reduction stopped at its budget or an interrupt, so a smaller run may exist.";
 /// The most lines of evidence after the steps.
 const MAX_LEADS: usize = 7;
@@ -164,16 +164,6 @@ pub struct ExplainedReduction {
 }
 
 impl Explanation {
-    /// Explains the run of `scenario` that has failed.
-    pub(super) fn of_original(
-        system: &dyn AnySystem,
-        scenario: &Scenario,
-        run: &mut KeptRun,
-        repetition: Option<Repetition>,
-    ) -> Self {
-        Self::of_system(system, scenario, run, repetition, Background::default())
-    }
-
     /// Explains the result of a reduction. `run` has its outcome and its recording.
     pub(super) fn of_reduced(
         system: &dyn AnySystem,
@@ -191,7 +181,8 @@ impl Explanation {
         Self { reduced: Some(Box::new(reduced)), ..explanation }
     }
 
-    fn of_system(
+    /// Explains the run of `scenario` that has failed.
+    pub(super) fn of_system(
         system: &dyn AnySystem,
         scenario: &Scenario,
         run: &mut KeptRun,
@@ -284,7 +275,8 @@ impl Explanation {
         let texts: Vec<_> = std::iter::once(what).chain(latest_evidence).collect();
         let is_stall = outcome.observed == Observed::Stalled;
         let mut names = BTreeSet::from_iter(texts.iter().flat_map(|text| names_in(text)));
-        if trace.limits().follows_data && !is_stall {
+        let limits = trace.limits();
+        if limits.follows_data && !is_stall {
             names = keys_of(what, violation);
         }
         let narrator = Narrator {
@@ -308,7 +300,7 @@ impl Explanation {
             .as_ref()
             .map(|stall| narrator.waits(&trace.waiting_tasks, stall.late_ns, hang_ns))
             .unwrap_or_default();
-        let is_brief = trace.limits().is_brief;
+        let is_brief = limits.is_brief;
         let mut evidence = PlacedEvidence::of(violation, !is_stall && !is_brief, &narrator, trace);
         let habits = stall.as_ref();
         let failed_call = evidence.steps().into_iter().rfind(|index| {
@@ -347,7 +339,7 @@ impl Explanation {
             .filter(|step| !is_stall && cycle.is_empty() && is_involved(step));
         let outage = outcome.latency.unserved();
         let mut origin = Origin {
-            limits: trace.limits(),
+            limits,
             steps: evidence.steps(),
             texts,
             nodes: &violation.nodes,
@@ -362,7 +354,6 @@ impl Explanation {
         let first_step = open_call.filter(|_| origin.steps.is_empty());
         origin.steps.retain(|step| Some(*step) != failing);
         origin.steps.extend(failing.or(first_step));
-        let limits = trace.limits();
         let max_steps = if is_stall { limits.max_steps_of_stall } else { limits.max_steps };
         let ranking =
             rank(&steps, &origin, &Scope { max_steps, folded: None, is_told: &|_| false });
@@ -373,7 +364,7 @@ impl Explanation {
         chosen.extend(losses::latest_steps_with_losses(&steps, &power_failures));
         let note = |step| evidence.note(step).or((Some(step) == failing).then(String::new));
         explanation.steps = tell(&narrator, trace, &power_failures, &chosen, &note, is_stall);
-        if trace.limits().tells_all_faults {
+        if limits.tells_all_faults {
             let all_nodes = background.chronicle.as_ref().map(|it| it.nodes).unwrap_or_default();
             let words = Words { names: all_names, outcome, all_nodes };
             fault_list::insert_as_steps(words, &mut explanation.steps, &trace.faults);
@@ -481,7 +472,6 @@ impl Explanation {
         }
     }
 
-    /// Returns the name that the story has for a process of the steps.
     pub(crate) fn name_of(&self, process: &str) -> String {
         self.story.as_ref().unwrap_or(&Story::default()).name_of(&self.node_names, process)
     }

@@ -61,7 +61,6 @@ pub(super) fn by_importance(trace: &FailureTrace, violation: &Violation) -> Vec<
     failures
 }
 
-/// Returns the power failure that a step stands for.
 pub(super) fn power_failure_in<'f>(
     step: &TraceStep<'_>,
     failures: &'f [PowerFailure],

@@ -24,7 +24,7 @@ pub use crate::story::debug_tree::outline;
 
 use crate::formatting::{abridged, printable_text, property_title};
 use crate::story::values;
-use explanation::{Explanation, NodeNames};
+use explanation::{Background, Explanation, NodeNames};
 use interregnum_sim::campaign::investigation::{Examination, FailedRun, Subject};
 use interregnum_sim::campaign::reduction::ReducedRun;
 use interregnum_sim::registry::AnySystem;
@@ -88,7 +88,7 @@ impl<'r> InvestigatedFailure<'r> {
                 if !odds.is_empty() {
                     run.odds = odds;
                 }
-                Explanation::of_original(system, scenario, run, repetition)
+                Explanation::of_system(system, scenario, run, repetition, Background::default())
             }
             (Subject::Reduced { repetition, recording, seeds }, Some(Ok(reduced))) => {
                 let command = run.reduction.as_ref().map(|file| run.reduced_command(file));

@@ -6,11 +6,12 @@ use crate::formatting::format_count;
 use crate::steps::wording::{MAX_TIMERS, Narrator, client};
 use crate::steps::{Process, Steps};
 use crate::story::debug_tree::{self, outline, with_all_fields};
-use crate::story::node_names::{fold_runs_of_nodes, node_in, part_in};
+use crate::story::node_names::{fold_runs_of_nodes, node_in};
 use crate::story::values::{cut, round_times, with_closed_brackets};
 use crate::story::words::time;
 use interregnum_core::{NodeSet, Span};
 use interregnum_sim::cluster::event::{Client, EventKind as Kind};
+use interregnum_sim::outcome::part_number;
 use interregnum_sim::record::traced::TracedEvent;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -145,7 +146,7 @@ impl Narrator<'_, '_> {
             let own = (others.len() <= MAX_OTHERS).then_some(*name);
             let message = self.last_message(name).map(Action::of);
             groups
-                .entry((part_in(name), own, self.timers_of(name), message))
+                .entry((part_number(name), own, self.timers_of(name), message))
                 .or_default()
                 .push(name);
         }
@@ -179,7 +180,6 @@ impl Narrator<'_, '_> {
         lines.find(|line| matches!(line.kind, Kind::Sent | Kind::Notified) && !line.is_silent())
     }
 
-    /// Returns the names of the armed timers.
     fn timers_of(&self, process: &str) -> Vec<String> {
         let timers = self.steps.processes[process].end.into_iter().flat_map(|end| &end.timers);
         timers.take(MAX_TIMERS).map(|(timer, _)| self.name_of_timer(timer)).collect()

@@ -69,7 +69,7 @@ fn failed(trace: &FailureTrace, what: &str, evidence: Vec<Evidence>) -> Outcome 
 }
 
 fn explained(outcome: &Outcome, trace: &FailureTrace) -> Explanation {
-    Explanation::of_trace(outcome, trace, &explanation::Background::default()).0
+    Explanation::of_trace(outcome, trace, &Background::default()).0
 }
 
 fn told(outcome: &Outcome, trace: &FailureTrace) -> Vec<String> {
@@ -384,7 +384,7 @@ fn evidence_without_a_shown_step_is_listed() {
 /// Explains a run in which `n0` and `n1` are of the kind `db`.
 fn explained_with_kinds(outcome: &Outcome, trace: &FailureTrace) -> Explanation {
     let kinds = vec![NodeKind::new("db", NodeSet::first(2))];
-    let background = explanation::Background { kinds, ..Default::default() };
+    let background = Background { kinds, ..Default::default() };
     Explanation::of_trace(outcome, trace, &background).0
 }
 

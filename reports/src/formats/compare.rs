@@ -27,6 +27,8 @@ pub struct ComparisonRow {
     pub substrate: Option<String>,
     /// The sums of the system's results.
     pub sum: Measurements,
+    /// The distributions of the measures.
+    pub distributions: Distributions,
     /// The measured times, if values of a setting are compared.
     pub figures: Vec<TimingFigure>,
 }
@@ -49,6 +51,14 @@ pub struct ComparisonResults {
     pub optimum: Option<Recommendation>,
     /// The length of the shortest outage that is counted.
     pub outage: Span,
+    /// The reasons why the comparison is inconclusive.
+    pub doubts: Vec<String>,
+    /// Sentences about listed faults that some rows did not get.
+    pub notes: Vec<String>,
+    /// True if the rows differ in their cluster, network or faults.
+    pub has_own_faults: bool,
+    /// The title of the first scenario.
+    pub title: String,
 }
 
 /// A run that failed.
@@ -70,149 +80,33 @@ const COLUMNS: [&str; 6] = ["System", ">Served", ">Outages", ">Sent", ">Writes",
 /// The names of a table's columns, and the cells of its rows.
 type Table = (Vec<String>, Vec<Vec<String>>);
 
-/// The results of a comparison that [`ComparisonResults`] has no fields for.
-#[doc(hidden)]
-#[derive(Clone, Debug, Default)]
-pub struct ComparisonDetails {
-    /// The reasons why the comparison is inconclusive.
-    pub doubts: Vec<String>,
-    /// Sentences about listed faults that some rows did not get.
-    pub notes: Vec<String>,
-    /// The distributions of each row.
-    pub distributions: Vec<Distributions>,
-    /// True if the rows differ in their cluster, network or faults.
-    pub has_own_faults: bool,
-    /// The title of the first scenario.
-    pub title: String,
-}
-
-impl ComparisonDetails {
-    /// Returns the time with service of a row, as `run` prints it: the mean of its runs.
-    fn availability_ppm(&self, index: usize, row: &ComparisonRow) -> Option<u64> {
-        match self.distributions.get(index) {
-            Some(distributions) => distributions.named("time_with_service")?.mean(),
-            None => row.sum.availability_ppm(),
-        }
-    }
-
-    /// Returns the notes about faults, and about measures that were still open at the end.
-    fn notes_of_rows(&self, compared: &ComparisonResults) -> Vec<String> {
-        let mut notes = self.notes.clone();
-        for (row, distributions) in compared.rows.iter().zip(&self.distributions) {
-            for note in distributions.gaps(&distributions.headlines(), row.sum.runs) {
-                notes.push(format!("{}: {note}", row.name));
-            }
-        }
-        notes
-    }
-
-    /// Returns one distribution of each main measure.
-    fn measures(&self) -> Vec<&Distribution> {
-        let mut measures = Vec::<&Distribution>::new();
-        for distribution in self.distributions.iter().flat_map(Distributions::headlines) {
-            if !distribution.is_always_zero()
-                && measures.iter().all(|known| known.title != distribution.title)
-            {
-                measures.push(distribution);
-            }
-        }
-        measures
-    }
-
-    /// Returns a table for each measure.
-    fn measure_tables(&self, compared: &ComparisonResults) -> Vec<Table> {
-        let mut tables = Vec::new();
-        for measure in self.measures() {
-            let title = &measure.title;
-            let mut columns = vec![title.clone()];
-            for (name, _) in measure.figures() {
-                columns.push(format!(">{}{}", name[..1].to_uppercase(), &name[1..]));
-            }
-            columns.push(">Its seed".to_owned());
-            let mut rows = Vec::new();
-            for (row, distributions) in compared.rows.iter().zip(&self.distributions) {
-                let mut cells = vec![row.name.clone()];
-                if let Some(distribution) = distributions.0.iter().find(|it| it.title == *title) {
-                    cells.extend(distribution.figures().map(|(_, value)| value));
-                    cells.push(format!("{:#x}", distribution.worst_seed));
-                }
-                cells.resize(columns.len(), "–".to_owned());
-                rows.push(cells);
-            }
-            tables.push((columns, rows));
-        }
-        tables
-    }
-
-    /// Formats the comparison for the terminal.
-    #[must_use]
-    pub fn text(&self, style: TerminalStyle, compared: &ComparisonResults) -> String {
-        let mut text = String::new();
-        let tables =
-            [compared.columns_and_cells(self)].into_iter().chain(self.measure_tables(compared));
-        for (columns, mut rows) in tables {
-            for cell in rows.iter_mut().flatten() {
-                *cell = style.printable(cell);
-            }
-            let columns = Vec::from_iter(columns.iter().map(|name| style.printable(name)));
-            let columns = Vec::from_iter(columns.iter().map(String::as_str));
-            text += &(table(style, &columns, &rows) + "\n");
-        }
-        let general = [compared.describe_faults(self.has_own_faults), compared.legend()];
-        for note in general.into_iter().chain(self.notes_of_rows(compared)) {
-            if !note.is_empty() {
-                text += &style.wrapped("  ", 4, &style.printable(&note));
-            }
-        }
-        text
-    }
-
-    /// Returns the comparison as JSON.
-    #[must_use]
-    pub fn json(&self, compared: &ComparisonResults) -> Value {
-        let mut json = comparison_json(compared, &self.doubts);
-        for (index, (row, distributions)) in
-            compared.rows.iter().zip(&self.distributions).enumerate()
-        {
-            json["rows"][index]["availability_ppm"] = json!(self.availability_ppm(index, row));
-            json["rows"][index]["distributions"] = json!(distributions);
-        }
-        if !self.notes.is_empty() {
-            json["notes"] = json!(self.notes);
-        }
-        json
-    }
-
-    /// Returns the page. It links to the files of [`ComparisonResults::failures`].
-    #[must_use]
-    pub fn page(&self, compared: &ComparisonResults, version: &str) -> ReportFile {
-        let title = format!("{} · compared", self.title);
-        let page = crate::html::html_page(&title, &page_body(compared, self, version));
-        ReportFile::new("index.html", page)
-    }
-
-    /// Names the rows with the best and the worst median of the first measure.
-    fn answer(&self, compared: &ComparisonResults) -> Option<String> {
-        let measure = *self.measures().first()?;
-        let mut medians = Vec::new();
-        for (row, distributions) in compared.rows.iter().zip(&self.distributions) {
-            let own = distributions.0.iter().find(|it| it.title == measure.title);
-            medians.extend(own.map(|own| (own.percentile(50), &row.name)));
-        }
-        let [lowest, highest] = [medians.iter().min()?, medians.iter().max()?];
-        let [low, high] = [lowest, highest].map(|(median, _)| measure.format(*median));
-        Some(match low == high {
-            true => format!("{}: the median is {low} in each row.", measure.title),
-            false => format!(
-                "{}: the median is lowest for {}, at {low}, and highest for {}, at {high}.",
-                measure.title, lowest.1, highest.1
-            ),
-        })
-    }
-}
-
 impl ComparisonRow {
-    fn cells(&self, availability_ppm: Option<u64>) -> Vec<String> {
+    /// Returns the reason if the runs have ended early or served no client, so that the row has too little data.
+    #[must_use]
+    pub fn doubt(&self) -> Option<String> {
+        let Measurements { runs, failed, cut_short, served, .. } = self.sum;
+        let name = &self.name;
+        if cut_short > 0 {
+            Some(format!(
+                "{name}: {cut_short} of {runs} runs ended early, because they reached `max_events`"
+            ))
+        } else if served == 0 && runs > failed {
+            Some(format!("{name}: no client was served"))
+        } else {
+            None
+        }
+    }
+
+    fn distribution_like(&self, measure: &Distribution) -> Option<&Distribution> {
+        self.distributions.0.iter().find(|it| it.title == measure.title)
+    }
+
+    /// Returns the time with service as `run` prints it: the mean of the runs.
+    fn availability_ppm(&self) -> Option<u64> {
+        self.distributions.named("time_with_service")?.mean()
+    }
+
+    fn cells(&self) -> Vec<String> {
         let sum = &self.sum;
         let per_answer = |count: u64| {
             let tenths = (count * 10).checked_div(sum.served).unwrap_or(0);
@@ -221,7 +115,7 @@ impl ComparisonRow {
         let percent = |ppm| format!("{}.{:02} %", ppm / 10_000, ppm % 10_000 / 100);
         vec![
             self.name.clone(),
-            availability_ppm.map_or("–".to_owned(), percent),
+            self.availability_ppm().map_or("–".to_owned(), percent),
             format_number(sum.outages.len() as u64),
             per_answer(sum.messages),
             per_answer(sum.writes),
@@ -247,7 +141,7 @@ impl ComparisonRow {
             "system": self.system,
             "substrate": self.substrate,
             "runs": sum.runs,
-            "availability_ppm": sum.availability_ppm(),
+            "availability_ppm": self.availability_ppm(),
             "failovers": sum.leaders,
             "leaderless_ns": {
                 "count": sum.outages.len(),
@@ -262,6 +156,7 @@ impl ComparisonRow {
             "broken_limits": sum.broken_limits,
             "spared": sum.spared,
             "figures_ns": self.figures.iter().map(figure_json).collect::<BTreeMap<_, _>>(),
+            "distributions": self.distributions,
         })
     }
 }
@@ -277,56 +172,146 @@ fn format_rounded(time: Span) -> String {
 }
 
 impl ComparisonResults {
-    /// Returns true if no run of any system failed.
+    /// Returns the notes about faults, and about measures that were still open at the end.
+    fn notes_of_rows(&self) -> Vec<String> {
+        let mut notes = self.notes.clone();
+        for ComparisonRow { name, sum, distributions, .. } in &self.rows {
+            for note in distributions.gaps(&distributions.headlines(), sum.runs) {
+                notes.push(format!("{name}: {note}"));
+            }
+        }
+        notes
+    }
+
+    /// Returns one distribution of each main measure.
+    fn measures(&self) -> Vec<&Distribution> {
+        let mut measures = Vec::<&Distribution>::new();
+        for distribution in self.rows.iter().flat_map(|row| row.distributions.headlines()) {
+            if !distribution.is_always_zero()
+                && measures.iter().all(|known| known.title != distribution.title)
+            {
+                measures.push(distribution);
+            }
+        }
+        measures
+    }
+
+    fn measure_tables(&self) -> Vec<Table> {
+        let mut tables = Vec::new();
+        for measure in self.measures() {
+            let mut columns = vec![measure.title.clone()];
+            for (name, _) in measure.figures() {
+                columns.push(format!(">{}{}", name[..1].to_uppercase(), &name[1..]));
+            }
+            columns.push(">Its seed".to_owned());
+            let mut rows = Vec::new();
+            for row in &self.rows {
+                let mut cells = vec![row.name.clone()];
+                if let Some(distribution) = row.distribution_like(measure) {
+                    cells.extend(distribution.figures().map(|(_, value)| value));
+                    cells.push(format!("{:#x}", distribution.worst_seed));
+                }
+                cells.resize(columns.len(), "–".to_owned());
+                rows.push(cells);
+            }
+            tables.push((columns, rows));
+        }
+        tables
+    }
+
+    /// Formats the comparison for the terminal.
     #[must_use]
-    pub fn is_passed(&self) -> bool {
-        self.rows.iter().all(|row| row.sum.failed + row.sum.broken_limits == 0)
+    pub fn text(&self, style: TerminalStyle) -> String {
+        let mut text = String::new();
+        let tables = [self.columns_and_cells()].into_iter().chain(self.measure_tables());
+        for (columns, mut rows) in tables {
+            for cell in rows.iter_mut().flatten() {
+                *cell = style.printable(cell);
+            }
+            let columns = Vec::from_iter(columns.iter().map(|name| style.printable(name)));
+            let columns = Vec::from_iter(columns.iter().map(String::as_str));
+            text += &(table(style, &columns, &rows) + "\n");
+        }
+        let general = [self.describe_faults(), self.legend()];
+        for note in general.into_iter().chain(self.notes_of_rows()) {
+            if !note.is_empty() {
+                text += &style.wrapped("  ", 4, &style.printable(&note));
+            }
+        }
+        text
+    }
+
+    /// Returns the comparison as JSON.
+    #[must_use]
+    pub fn json(&self) -> Value {
+        let mut json = json!({
+            "version": 1,
+            "verdict": self.verdict().to_string(),
+            "doubts": self.doubts,
+            "interrupted": self.interrupted,
+            "rows": self.rows.iter().map(ComparisonRow::json).collect::<Vec<_>>(),
+            "kinds": self.kinds,
+            "left_out": self.left_out,
+            "setting": self.setting,
+            "outage_ns": self.outage.as_nanos(),
+            "failures": self.failures().iter().map(failure_json).collect::<Vec<_>>(),
+            "optimum": self.optimum.as_ref().map(|optimum| {
+                optimum.values.iter().copied().collect::<BTreeMap<_, _>>()
+            }),
+        });
+        if !self.notes.is_empty() {
+            json["notes"] = json!(self.notes);
+        }
+        json
+    }
+
+    /// Returns the page. It links to the files of [`Self::failures`].
+    #[must_use]
+    pub fn page(&self, version: &str) -> ReportFile {
+        let title = format!("{} · compared", self.title);
+        let page = crate::html::html_page(&title, &page_body(self, version));
+        ReportFile::new("index.html", page)
+    }
+
+    /// Names the rows with the best and the worst median of the first measure.
+    fn answer(&self) -> Option<String> {
+        let measure = *self.measures().first()?;
+        let mut medians = Vec::new();
+        for row in &self.rows {
+            let own = row.distribution_like(measure);
+            medians.extend(own.map(|own| (own.percentile(50), &row.name)));
+        }
+        let [lowest, highest] = [medians.iter().min()?, medians.iter().max()?];
+        let [low, high] = [lowest, highest].map(|(median, _)| measure.format(*median));
+        Some(match low == high {
+            true => format!("{}: the median is {low} in each row.", measure.title),
+            false => format!(
+                "{}: the median is lowest for {}, at {low}, and highest for {}, at {high}.",
+                measure.title, lowest.1, highest.1
+            ),
+        })
     }
 
     /// Returns the verdict: inconclusive if the comparison was interrupted or if there are doubts.
     #[must_use]
-    pub fn verdict(&self, doubts: &[String]) -> Verdict {
-        if !self.is_passed() {
+    pub fn verdict(&self) -> Verdict {
+        if self.rows.iter().any(|row| row.sum.failed + row.sum.broken_limits > 0) {
             Verdict::Failed
-        } else if self.interrupted || !doubts.is_empty() {
+        } else if self.interrupted || !self.doubts.is_empty() {
             Verdict::Inconclusive
         } else {
             Verdict::Passed
         }
     }
 
-    /// Describes the rows with too little data for a comparison, because their runs ended early or served no client.
-    #[must_use]
-    pub fn doubts(&self) -> Vec<String> {
-        let doubt = |row: &ComparisonRow| {
-            let Measurements { runs, failed, cut_short, served, .. } = row.sum;
-            let name = &row.name;
-            if cut_short > 0 {
-                Some(format!(
-                    "{name}: {cut_short} of {runs} runs ended early, because they reached `max_events`"
-                ))
-            } else if served == 0 && runs > failed {
-                Some(format!("{name}: no client was served"))
-            } else {
-                None
-            }
-        };
-        self.rows.iter().filter_map(doubt).collect()
-    }
-
-    /// Returns the names of the columns, and the cells of the rows.
-    fn columns_and_cells(&self, details: &ComparisonDetails) -> Table {
+    fn columns_and_cells(&self) -> Table {
         let mut columns = COLUMNS.map(str::to_owned).to_vec();
         if let Some(setting) = &self.setting {
             columns[0] = setting.split('.').next_back().unwrap_or_default().to_owned();
         }
         let figures = self.rows.first().map_or(&[][..], |row| &row.figures);
         if figures.is_empty() {
-            let rows = self.rows.iter().enumerate();
-            return (
-                columns,
-                rows.map(|(index, row)| row.cells(details.availability_ppm(index, row))).collect(),
-            );
+            return (columns, self.rows.iter().map(ComparisonRow::cells).collect());
         }
         columns.truncate(1);
         for figure in figures {
@@ -366,10 +351,9 @@ impl ComparisonResults {
         format!("The best value according to formulas: {values}. {}", optimum.assumed)
     }
 
-    /// Describes the faults of the runs, and those that were left out.
-    fn describe_faults(&self, has_own_faults: bool) -> String {
+    fn describe_faults(&self) -> String {
         let kinds = self.kinds.join(", ");
-        let mut text = match (kinds.is_empty(), has_own_faults) {
+        let mut text = match (kinds.is_empty(), self.has_own_faults) {
             (true, false) => "Faults: those of the first file".to_owned(),
             (true, true) if self.setting.is_none() => {
                 "Each row has the cluster, the network and the faults of its own file".to_owned()
@@ -410,52 +394,32 @@ const LEGEND: &str = "Served: the share of time without an outage. Outage: a tim
                       writes per answer. Failed: runs that broke a limit or a property. The other columns ignore \
                       those that broke a property.";
 
-/// Returns the comparison as JSON.
-#[must_use]
-pub(crate) fn comparison_json(compared: &ComparisonResults, doubts: &[String]) -> Value {
-    json!({
-        "version": 1,
-        "verdict": compared.verdict(doubts).to_string(),
-        "doubts": doubts,
-        "interrupted": compared.interrupted,
-        "rows": compared.rows.iter().map(ComparisonRow::json).collect::<Vec<_>>(),
-        "kinds": compared.kinds,
-        "left_out": compared.left_out,
-        "setting": compared.setting,
-        "outage_ns": compared.outage.as_nanos(),
-        "failures": compared.failures().iter().map(failure_json).collect::<Vec<_>>(),
-        "optimum": compared.optimum.as_ref().map(|optimum| {
-            optimum.values.iter().copied().collect::<BTreeMap<_, _>>()
-        }),
-    })
-}
-
 fn failure_json(failure: &FailureReport) -> Value {
     let FailureReport { row, seed, why, file } = failure;
     json!({ "name": row, "seed": format!("{seed:#x}"), "why": why, "scenario": file.path })
 }
 
-fn page_body(compared: &ComparisonResults, details: &ComparisonDetails, version: &str) -> Html {
-    let (columns, rows) = compared.columns_and_cells(details);
+fn page_body(compared: &ComparisonResults, version: &str) -> Html {
+    let (columns, rows) = compared.columns_and_cells();
     html! {
         main {
-            p.soft { "Interregnum " (version) " · " (details.title) }
+            p.soft { "Interregnum " (version) " · " (compared.title) }
             h1 {
                 @match &compared.setting {
                     Some(setting) => { "The same seeds, " (compared.rows.len()) " values of " code { (setting) } }
                     None => { "The same faults, " (compared.rows.len()) " systems" }
                 }
             }
-            @if let Some(answer) = details.answer(compared) { p.sentence { (answer) } }
-            @for note in details.notes_of_rows(compared) { p { (with_code(&note)) } }
-            @for doubt in &details.doubts { p { b { "Inconclusive: " } (with_code(doubt)) "." } }
+            @if let Some(answer) = compared.answer() { p.sentence { (answer) } }
+            @for note in compared.notes_of_rows() { p { (with_code(&note)) } }
+            @for doubt in &compared.doubts { p { b { "Inconclusive: " } (with_code(doubt)) "." } }
             (crate::html::table::plain(&columns, &rows))
-            p.soft { (with_code(&compared.describe_faults(details.has_own_faults))) ". " (compared.legend()) }
+            p.soft { (with_code(&compared.describe_faults())) ". " (compared.legend()) }
             (failures_list(&compared.failures()))
-            div.measures { @for (measure, (columns, rows)) in details.measures().into_iter().zip(details.measure_tables(compared)) {
+            div.measures { @for (measure, (columns, rows)) in compared.measures().into_iter().zip(compared.measure_tables()) {
                 div {
                     h3 { (measure.title) }
-                    (pictures::measure_by_row(compared, &details.distributions, measure))
+                    (pictures::measure_by_row(compared, measure))
                     (crate::html::table::plain(&columns, &rows))
                 }
             } }

@@ -37,12 +37,8 @@ pub fn of_campaign(
     course: &Course,
     version: &str,
 ) -> io::Result<Vec<ReportFile>> {
-    of_scenarios(
-        &campaign.command_results(&campaign.doubts()),
-        Some((campaign, course)),
-        None,
-        version,
-    )
+    let doubts = campaign.doubts();
+    of_scenarios(&campaign.command_results(&doubts), Some((campaign, course)), None, version)
 }
 
 fn of_scenarios(
@@ -58,7 +54,7 @@ fn of_scenarios(
         ReportFile::new("junit.xml", super::junit::of_run(&results, version)?),
         ReportFile::new(
             "summary.md",
-            github::summary_of(&results, campaign, baseline, version, github::MAX_SUMMARY_BYTES),
+            github::summary(&results, campaign, baseline, version, github::MAX_SUMMARY_BYTES),
         ),
     ];
     files.extend(html::of_run(&results, campaign, baseline, version));

@@ -13,8 +13,7 @@ use crate::fuzz::{CampaignResults, Course};
 use crate::json::{CommandResults, CommandVerdict};
 use crate::tables::baseline::Baseline;
 use crate::tables::overview::Overview;
-use crate::tables::reasons;
-use crate::tables::{self, Section, Text, Tone};
+use crate::tables::{self, Section, Text, Tone, reasons};
 use crate::terminal::{TerminalStyle, failure, failure_in};
 use interregnum_sim::outcome::verdict::Verdict;
 use std::cmp::Reverse;
@@ -43,37 +42,10 @@ pub fn heading(command: &str, verdict: Option<Verdict>, has_error: bool) -> Stri
     format!("Interregnum {command}: {}", text(&verdict))
 }
 
-/// Returns the summary of a command's results, in at most `max_bytes` bytes. It begins with the changes since the baseline.
+/// Returns the summary of a command's results, in at most `max_bytes` bytes and in the order of the page. It begins with the
+/// changes since the baseline.
 #[must_use]
 pub fn summary(
-    results: &CommandResults<'_>,
-    baseline: Option<&Baseline>,
-    version: &str,
-    max_bytes: usize,
-) -> String {
-    summary_of(results, None, baseline, version, max_bytes)
-}
-
-/// Like [`summary`], for the results of a campaign.
-#[must_use]
-pub fn campaign_summary(
-    campaign: &CampaignResults,
-    course: &Course,
-    version: &str,
-    max_bytes: usize,
-) -> String {
-    let doubts = campaign.doubts();
-    summary_of(
-        &campaign.command_results(&doubts),
-        Some((campaign, course)),
-        None,
-        version,
-        max_bytes,
-    )
-}
-
-/// The order is that of the page.
-pub(crate) fn summary_of(
     results: &CommandResults<'_>,
     campaign: Option<(&CampaignResults, &Course)>,
     baseline: Option<&Baseline>,
@@ -301,7 +273,6 @@ struct SummaryPage {
 }
 
 impl SummaryPage {
-    /// Begins a page with its heading.
     fn new(heading: &str, totals: &str, version: &str, max_bytes: usize) -> Self {
         let max_bytes = max_bytes.saturating_sub(RESERVED_BYTES);
         let mut page = Self { text: String::new(), max_bytes, left_out: 0 };

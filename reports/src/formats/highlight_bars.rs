@@ -4,12 +4,6 @@
 use interregnum_sim::check::{Highlight, HighlightKind, HighlightedFault};
 use interregnum_sim::outcome::Outcome;
 
-/// The bars of a run, with times in nanoseconds.
-#[derive(Debug)]
-pub(crate) struct BarChart {
-    pub(crate) bars: Vec<Bar>,
-}
-
 #[derive(Debug)]
 pub(crate) struct Bar {
     pub(crate) kind: HighlightKind,
@@ -21,76 +15,68 @@ pub(crate) struct Bar {
     pub(crate) fault: Option<HighlightedFault>,
 }
 
-impl BarChart {
-    pub(crate) fn of(outcome: &Outcome, end: u64) -> Option<Self> {
-        let highlights = &outcome.highlights;
-        let left_out = outcome.highlights_left_out;
-        let mut bars = Vec::new();
-        if left_out == 0 {
-            Self::add_bars(highlights, end, &mut bars);
-        } else {
-            // The state before the gap may have changed during it.
-            let (before, after) = highlights.split_at(outcome.highlights_gap.min(highlights.len()));
-            let last_before = before.last().map_or(0, |event| event.at_ns);
-            Self::add_bars(before, last_before, &mut bars);
-            Self::add_bars(after, end, &mut bars);
-        }
-        // If lanes show the leaders, the lane of a node shows only the condition of its processes.
-        if !outcome.lanes.is_empty() {
-            bars.retain(|bar| bar.kind != HighlightKind::Rose);
-        }
-        // Later bars are drawn on top, so pauses cover leadership.
-        bars.sort_by_key(|bar| bar.kind == HighlightKind::Paused);
-        (!highlights.is_empty()).then_some(Self { bars })
+/// Returns the bars of a run, with times in nanoseconds.
+pub(crate) fn bars_of(outcome: &Outcome, end: u64) -> Vec<Bar> {
+    let highlights = &outcome.highlights;
+    let left_out = outcome.highlights_left_out;
+    let mut bars = Vec::new();
+    if left_out == 0 {
+        add_bars(highlights, end, &mut bars);
+    } else {
+        // The state before the gap may have changed during it.
+        let (before, after) = highlights.split_at(outcome.highlights_gap.min(highlights.len()));
+        let last_before = before.last().map_or(0, |event| event.at_ns);
+        add_bars(before, last_before, &mut bars);
+        add_bars(after, end, &mut bars);
     }
+    // If lanes show the leaders, the lane of a node shows only the condition of its processes.
+    if !outcome.lanes.is_empty() {
+        bars.retain(|bar| bar.kind != HighlightKind::Rose);
+    }
+    // Later bars are drawn on top, so pauses cover leadership.
+    bars.sort_by_key(|bar| bar.kind == HighlightKind::Paused);
+    bars
+}
 
-    /// Adds the bars that these events begin and end. Bars without an end last until `end`. A crash ends the leadership
-    /// and the pause of its node, which have no events of their own then.
-    fn add_bars(events: &[Highlight], end: u64, bars: &mut Vec<Bar>) {
-        use HighlightKind as K;
-        let mut ongoing = Vec::<Bar>::new();
-        let mut faults = Vec::new();
-        for event @ &Highlight { at_ns, node, kind, .. } in events {
-            let ended: &[K] = match kind {
-                K::Down => &[K::Rose, K::Paused],
-                K::Up => &[K::Down],
-                K::Fell => &[K::Rose],
-                K::Resumed => &[K::Paused],
-                _ => &[],
-            };
-            let ended = ongoing.extract_if(.., |bar| bar.node == node && ended.contains(&bar.kind));
-            bars.extend(ended.map(|bar| Bar { to: at_ns, ..bar }));
-            let is_new = !ongoing.iter().any(|bar| bar.node == node && bar.kind == kind);
-            match kind {
-                K::FaultBegan => faults.push((event, None)),
-                K::FaultEnded => end_fault(&mut faults, event),
-                // The bar of a node that is not healed goes on.
-                K::Calm => {
-                    for (_, to) in &mut faults {
-                        to.get_or_insert(at_ns);
-                    }
+/// Adds the bars that these events begin and end. Bars without an end last until `end`. A crash ends the leadership
+/// and the pause of its node, which have no events of their own then.
+fn add_bars(events: &[Highlight], end: u64, bars: &mut Vec<Bar>) {
+    use HighlightKind as K;
+    let mut ongoing = Vec::<Bar>::new();
+    let mut faults = Vec::new();
+    for event @ &Highlight { at_ns, node, kind, .. } in events {
+        let ended: &[K] = match kind {
+            K::Down => &[K::Rose, K::Paused],
+            K::Up => &[K::Down],
+            K::Fell => &[K::Rose],
+            K::Resumed => &[K::Paused],
+            _ => &[],
+        };
+        let ended = ongoing.extract_if(.., |bar| bar.node == node && ended.contains(&bar.kind));
+        bars.extend(ended.map(|bar| Bar { to: at_ns, ..bar }));
+        let is_new = !ongoing.iter().any(|bar| bar.node == node && bar.kind == kind);
+        match kind {
+            K::FaultBegan => faults.push((event, None)),
+            K::FaultEnded => end_fault(&mut faults, event),
+            // The bar of a node that is not healed goes on.
+            K::Calm => {
+                for (_, to) in &mut faults {
+                    to.get_or_insert(at_ns);
                 }
-                K::Rose | K::Down | K::Paused if node.is_some() && is_new => {
-                    let label = event.what.clone();
-                    ongoing.push(Bar { kind, node, from: at_ns, to: end, label, fault: None });
-                }
-                _ => {}
             }
+            K::Rose | K::Down | K::Paused if node.is_some() && is_new => {
+                let label = event.what.clone();
+                ongoing.push(Bar { kind, node, from: at_ns, to: end, label, fault: None });
+            }
+            _ => {}
         }
-        ongoing.sort_by_key(|bar| (bar.node, bar.kind != K::Rose));
-        bars.append(&mut ongoing);
-        for (Highlight { at_ns, node, kind, what, fault }, to) in faults {
-            let label = node.map_or(what.clone(), |node| format!("{what} (n{node})"));
-            let to = to.unwrap_or(end);
-            bars.push(Bar {
-                kind: *kind,
-                node: None,
-                from: *at_ns,
-                to,
-                label,
-                fault: fault.clone(),
-            });
-        }
+    }
+    ongoing.sort_by_key(|bar| (bar.node, bar.kind != K::Rose));
+    bars.append(&mut ongoing);
+    for (Highlight { at_ns, node, kind, what, fault }, to) in faults {
+        let label = node.map_or(what.clone(), |node| format!("{what} (n{node})"));
+        let to = to.unwrap_or(end);
+        bars.push(Bar { kind: *kind, node: None, from: *at_ns, to, label, fault: fault.clone() });
     }
 }
 
@@ -112,22 +98,22 @@ mod tests {
         Highlight { at_ns, node, kind, what: what.to_owned(), fault: None }
     }
 
-    fn bars_of(highlights: Vec<Highlight>, left_out: u64, gap: usize) -> BarChart {
+    fn bars_with(highlights: Vec<Highlight>, left_out: u64, gap: usize) -> Vec<Bar> {
         let mut outcome = test_data::outcome(1, Observed::Held, 0);
         outcome.highlights = highlights;
         outcome.highlights_left_out = left_out;
         outcome.highlights_gap = gap;
-        BarChart::of(&test_data::as_stored_by_0_1_6(outcome), 100).unwrap()
+        bars_of(&test_data::as_stored_by_0_1_6(outcome), 100)
     }
 
-    fn spans(bars: &BarChart) -> Vec<(u64, u64, &str)> {
-        bars.bars.iter().map(|bar| (bar.from, bar.to, bar.label.as_str())).collect()
+    fn spans(bars: &[Bar]) -> Vec<(u64, u64, &str)> {
+        bars.iter().map(|bar| (bar.from, bar.to, bar.label.as_str())).collect()
     }
 
     #[test]
     fn no_bar_covers_the_gap() {
         use HighlightKind::{Down, Up};
-        let bars = bars_of(
+        let bars = bars_with(
             vec![
                 at(1, Some(1), Down, "fell early"),
                 at(2, Some(1), Up, "rose"),
@@ -146,7 +132,7 @@ mod tests {
     #[test]
     fn bars_end_with_their_cause() {
         use HighlightKind::{Down, FaultBegan, FaultEnded, Paused, Rose};
-        let bars = bars_of(
+        let bars = bars_with(
             vec![
                 at(1, Some(0), Rose, "leads"),
                 at(5, None, FaultBegan, "fault 0: pause on {n0}"),
@@ -174,7 +160,7 @@ mod tests {
     #[test]
     fn an_end_without_a_beginning_ends_no_other_fault() {
         use HighlightKind::{FaultBegan, FaultEnded};
-        let bars = bars_of(
+        let bars = bars_with(
             vec![
                 at(5, None, FaultBegan, "fault 5: crash on {n0}"),
                 at(6, None, FaultBegan, "fault 51: crash on {n0}"),

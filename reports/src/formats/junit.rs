@@ -21,8 +21,7 @@
 use crate::audit::{AuditResults, AuditedBug};
 use crate::formatting::{self, format_count, printable};
 use crate::json::CommandResults;
-use crate::tables::reasons;
-use crate::tables::{doubts_about_servers, why_not_judged};
+use crate::tables::{doubts_about_servers, reasons, why_not_judged};
 use crate::terminal::{TerminalStyle, failure, failure_in};
 use crate::{KeptRun, PropertySum, ScenarioSummary};
 use interregnum_sim::campaign::audit::CatchResult;
@@ -165,7 +164,6 @@ fn class_name(path: &str) -> String {
     names.map(|name| name.replace('.', "_")).collect::<Vec<_>>().join(".")
 }
 
-/// Returns the case for a scenario's verdict.
 fn verdict_case(summary: &ScenarioSummary) -> TestCase {
     let shown: Vec<_> = summary.runs_to_explain().collect();
     let status = match summary.verdict() {
@@ -239,7 +237,6 @@ fn is_failed(run: &KeptRun) -> bool {
     run.judgement.verdict == Verdict::Failed
 }
 
-/// Returns the case for a planted bug.
 fn bug_case(row: &AuditedBug) -> TestCase {
     let shown = row.failed.as_ref().map_or(String::new(), |run| failure(TerminalStyle::PLAIN, run));
     let body = format!("{}: {}\n{shown}", row.bug.id, row.bug.defect);
@@ -251,7 +248,6 @@ fn bug_case(row: &AuditedBug) -> TestCase {
     test_case(&row.bug.id, status, row.replay.as_deref())
 }
 
-/// Returns the case for a sound twin.
 fn twin_case(row: &AuditedBug) -> Option<TestCase> {
     let twin = row.twin.as_ref()?;
     let status = match (reasons::of_twin(twin), &twin.failed) {
@@ -262,7 +258,6 @@ fn twin_case(row: &AuditedBug) -> Option<TestCase> {
     Some(test_case(&format!("{} (sound twin)", row.bug.id), status, row.twin_replay()))
 }
 
-/// Describes the failures of these runs.
 fn failures_text(summary: &ScenarioSummary, shown: &[&KeptRun]) -> String {
     let texts: Vec<_> =
         shown.iter().map(|run| failure_in(TerminalStyle::PLAIN, summary, run)).collect();

@@ -9,27 +9,13 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 use std::fmt::{self, Write};
 
-/// Describes a system: its properties and the notation in its traces.
-#[must_use]
-pub fn glossary(style: TerminalStyle, system: &dyn AnySystem) -> String {
-    describe(style, system, system.mutants())
-}
-
 /// Describes a system: its properties, with a planted bug that each of them catches, and the notation in its traces.
 /// The bugs of other systems count too, because systems with a common layer share its properties.
 #[must_use]
-pub fn glossary_with_bugs(
-    style: TerminalStyle,
-    registry: &Registry,
-    system: &dyn AnySystem,
-) -> String {
+pub fn glossary(style: TerminalStyle, registry: &Registry, system: &dyn AnySystem) -> String {
     let is_other = |other: &&dyn AnySystem| other.id() != system.id();
     let other_bugs = registry.iter().filter(is_other).flat_map(AnySystem::mutants);
     let bugs: Vec<_> = system.mutants().iter().chain(other_bugs).copied().collect();
-    describe(style, system, &bugs)
-}
-
-fn describe(style: TerminalStyle, system: &dyn AnySystem, bugs: &[PlantedBug]) -> String {
     let mut text = format!("{}: {}\n\n", style.bold(system.id()), system.about());
     for property in system.properties() {
         let _ = writeln!(text, "  {:4} {}", style.bold(property.id), property.name);
@@ -43,15 +29,10 @@ fn describe(style: TerminalStyle, system: &dyn AnySystem, bugs: &[PlantedBug]) -
             let _ = writeln!(text, "       catches `{id}`: {defect}{more}");
         }
     }
-    let width = system
-        .description()
-        .notation
-        .iter()
-        .map(|(name, _)| name.chars().count())
-        .max()
-        .unwrap_or(0);
+    let notation = system.description().notation;
+    let width = notation.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0);
     text.push_str(if width > 0 { "\n" } else { "" });
-    for (name, what) in system.description().notation {
+    for (name, what) in notation {
         let _ = writeln!(text, "  {name:width$}  {what}");
     }
     text
@@ -110,7 +91,6 @@ impl ListedScenario {
         }
     }
 
-    /// Returns the folder and the name of the file.
     fn folder_and_name(&self) -> (&str, &str) {
         self.scenario.rsplit_once('/').unwrap_or((".", &self.scenario))
     }

@@ -48,12 +48,10 @@ const MAX_SENTENCE_CHARS: usize = 2_000;
 /// The highest number of characters in a name, which may appear in every line.
 const MAX_NAME_CHARS: usize = 100;
 
-/// Returns the summaries with limited sizes.
 pub(crate) fn limit_summaries(all: &[ScenarioSummary]) -> Vec<ScenarioSummary> {
     all.iter().map(limit_summary).collect()
 }
 
-/// Returns the audit with limited sizes.
 pub(crate) fn limit_audit(audit: &AuditResults) -> AuditResults {
     let mut audit = audit.clone();
     for row in &mut audit.rows {

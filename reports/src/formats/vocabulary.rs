@@ -4,8 +4,7 @@
 //! of one kind at a time.
 
 use crate::terminal::{TerminalStyle, table};
-use interregnum_sim::registry::scenario_schema;
-use interregnum_sim::registry::{AnySystem, Registry};
+use interregnum_sim::registry::{AnySystem, Registry, scenario_schema};
 use interregnum_sim::scenario::{ChaosKind, seams_with};
 use serde::Serialize;
 

@@ -3,8 +3,7 @@
 use crate::json::{CommandVerdict, FORMAT_VERSION};
 use crate::{KeptRun, ScenarioInfo};
 use interregnum_sim::campaign::audit::{BugTrial, CatchResult};
-use interregnum_sim::check::Finding;
-use interregnum_sim::check::{BugExemption, PlantedBug};
+use interregnum_sim::check::{BugExemption, Finding, PlantedBug};
 use interregnum_sim::outcome::Outcome;
 use interregnum_sim::outcome::verdict::{Judgement, Verdict};
 use schemars::JsonSchema;
@@ -235,13 +234,11 @@ impl AuditedBug {
         self.failed_twin_run().map(|run| run.replay.as_str())
     }
 
-    /// Returns the failing run of the sound twin.
     #[must_use]
     pub(crate) fn failed_twin_run(&self) -> Option<&KeptRun> {
         self.twin.as_ref()?.failed.as_ref()
     }
 
-    /// Returns the finding for the property that failed.
     fn finding(&self) -> Option<Finding> {
         let outcome = &self.failed.as_ref()?.outcome;
         let failed_property = &outcome.violation.as_ref()?.invariant;

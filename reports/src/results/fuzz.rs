@@ -26,7 +26,7 @@ pub use further_finding::FurtherFinding;
 pub use merge::merge_campaign;
 
 /// The highest number of seeds that are stored for one finding. The first ones are kept.
-pub const MAX_SEEDS: usize = 5;
+const MAX_SEEDS: usize = 5;
 /// The highest number of findings that are reduced and get a page. Further ones are listed in a file.
 pub const MAX_FINDINGS: usize = 100;
 /// The most missing shards that a doubt names.
@@ -408,7 +408,7 @@ impl CampaignResults {
     pub fn document(
         &self,
         chaos_scenarios: Option<&[usize]>,
-        course: Option<&Course>,
+        course: &Course,
     ) -> serde_json::Result<String> {
         let chaos_events = chaos_scenarios.map(|indices| {
             let mut sums = BTreeMap::<_, u64>::new();
@@ -421,16 +421,14 @@ impl CampaignResults {
         let verdict = CommandVerdict::of(self.verdict(), self.error.is_some());
         let never_exercised = self.never_exercised();
         let doubts = self.doubts();
-        let version = FORMAT_VERSION;
-        let command = "fuzz";
         let document = CampaignDocument {
-            version,
-            command,
+            version: FORMAT_VERSION,
+            command: "fuzz",
             verdict,
             never_exercised,
             doubts,
             chaos_events,
-            course,
+            course: Some(course),
             results: self,
         };
         serde_json::to_string(&document).map(|text| text + "\n")

@@ -94,8 +94,8 @@ pub struct CommandResults<'a> {
 
 impl<'a> CommandResults<'a> {
     /// Returns the results of a command that ended normally.
-    #[cfg(feature = "command")]
-    pub(crate) const fn of(summaries: &'a [ScenarioSummary]) -> Self {
+    #[must_use]
+    pub const fn of(summaries: &'a [ScenarioSummary]) -> Self {
         Self { summaries, interrupted: false, error: None, doubts: &[] }
     }
 
@@ -140,7 +140,6 @@ impl CommandVerdict {
         }
     }
 
-    /// Returns the text for people.
     pub(crate) const fn label(self) -> &'static str {
         match self {
             Self::Passed => "passed",

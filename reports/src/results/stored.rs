@@ -66,7 +66,7 @@ pub fn decode<T: DeserializeOwned>(reader: &mut dyn Read) -> serde_json::Result<
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::json::{CommandResults, RunDocument};
+    use crate::json::RunDocument;
     use crate::{documents, test_data};
 
     fn read_text(text: &str) -> Result<StoredResults, String> {
@@ -80,12 +80,7 @@ mod tests {
         for kept in &mut summaries[1].kept {
             kept.recording = Some(test_data::recording(40));
         }
-        let command_results = CommandResults {
-            summaries: &summaries,
-            interrupted: true,
-            error: Some(test_data::HOSTILE),
-            doubts: &[],
-        };
+        let command_results = test_data::results(&summaries);
         let bytes = RunDocument::begin(Vec::new(), "9.9.9").unwrap().end(&command_results).unwrap();
         let text = String::from_utf8(bytes).unwrap();
         let Ok(StoredResults::Run(results)) = read_text(&text) else { panic!("{text}") };

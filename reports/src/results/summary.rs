@@ -246,7 +246,6 @@ impl ScenarioSummary {
         Self { live: true, ..self }
     }
 
-    /// Returns the name of the time that the runs took.
     pub(crate) const fn kind_of_time(&self) -> &'static str {
         if self.live { "real time" } else { "virtual time" }
     }
@@ -337,7 +336,6 @@ impl ScenarioSummary {
         self.inconclusive.saturating_add(self.silent)
     }
 
-    /// Returns true if the scenario expects a failure.
     #[must_use]
     pub(crate) const fn expects_failure(&self) -> bool {
         self.tally.expects_failure()
@@ -581,7 +579,6 @@ impl ScenarioSummary {
         self.explanations.extend(explanations);
     }
 
-    /// Returns the explanation of a kept run.
     pub(crate) fn explanation(&self, run: &KeptRun) -> Option<&Explanation> {
         self.explanations.iter().find(|explanation| explanation.seed == run.outcome.seed)
     }

@@ -7,14 +7,14 @@ pub(crate) mod connections;
 pub(crate) mod wording;
 
 use crate::story::debug_tree::{Change, changes};
-use crate::story::node_names::{node_in, part_in};
+use crate::story::node_names::node_in;
 use crate::story::values::{tokens, variants};
 use activities::{is_formality, shape_of};
 use connections::Connections;
 use interregnum_core::{Activity, CallId, FileActivity, NodeId};
 use interregnum_sim::campaign::recording::FailureTrace;
 use interregnum_sim::cluster::event::EventKind as Kind;
-use interregnum_sim::outcome::{TraceLine, Violation};
+use interregnum_sim::outcome::{TraceLine, Violation, part_number};
 use interregnum_sim::record::trace::StepEnd;
 use interregnum_sim::record::traced::{Detail, PowerFailure, TracedEvent};
 use interregnum_sim::system::Wording;
@@ -130,7 +130,6 @@ impl<'t> TraceStep<'t> {
         !self.is_disturbance() && self.lines.iter().all(|line| line.wording == Wording::LowerLayer)
     }
 
-    /// Returns true if the step is on one of these nodes.
     pub(crate) fn is_on(&self, nodes: &[u8]) -> bool {
         self.node.is_some_and(|node| nodes.contains(&node.0))
     }
@@ -264,7 +263,7 @@ impl<'t> Steps<'t> {
         let code_of = |name: &str| {
             let state = self.processes.get(name).and_then(|it| it.end).map(|end| &*end.state);
             let word = state.and_then(|state| tokens(state).next());
-            (part_in(name), word.filter(|word| word.starts_with(char::is_uppercase)))
+            (part_number(name), word.filter(|word| word.starts_with(char::is_uppercase)))
         };
         let others = self.processes.iter().filter(|(name, it)| **name != process && !it.is_down());
         let names = others.map(|(name, _)| *name);
@@ -285,7 +284,7 @@ impl<'t> Steps<'t> {
                     process.end = None;
                 }
             }
-            steps.add_line(line.kind, line);
+            steps.add_line(line);
             if line.is_service {
                 steps.served_at_ns = Some(line.at_ns);
             }
@@ -381,7 +380,8 @@ impl<'t> Steps<'t> {
         }
     }
 
-    fn add_line(&mut self, kind: Kind, line: &'t TracedEvent) {
+    fn add_line(&mut self, line: &'t TracedEvent) {
+        let kind = line.kind;
         let cause = line.cause.and_then(|cause| self.step_of_line.get(&cause).copied());
         if let Some(cause) = line.cause {
             let fate = self.fates.entry(cause).or_insert(line);
@@ -419,8 +419,7 @@ impl<'t> Steps<'t> {
             let last = self.all[*owner].lines.last();
             is_input(kind) || last.is_some_and(|last| last.at_ns == line.at_ns)
         };
-        let index =
-            owner.filter(is_step_known).unwrap_or_else(|| self.begin_step(kind, line, cause));
+        let index = owner.filter(is_step_known).unwrap_or_else(|| self.begin_step(line, cause));
         self.all[index].lines.push(line);
         self.step_of_line.insert(line.line, index);
         match (kind, &line.detail) {
@@ -438,9 +437,9 @@ impl<'t> Steps<'t> {
         self.follow_process(index, kind);
     }
 
-    fn begin_step(&mut self, kind: Kind, line: &'t TracedEvent, cause: Option<usize>) -> usize {
+    fn begin_step(&mut self, line: &'t TracedEvent, cause: Option<usize>) -> usize {
         let process = line.process.as_deref().and_then(|name| self.processes.get(name));
-        let cause = match kind {
+        let cause = match line.kind {
             Kind::Asked | Kind::Called => None,
             Kind::Fired => process.and_then(|process| process.timers.get(&*line.what).copied()),
             Kind::Booted => process.and_then(|process| process.latest_change),
@@ -452,7 +451,7 @@ impl<'t> Steps<'t> {
             _ => cause,
         };
         self.all.push(TraceStep {
-            kind,
+            kind: line.kind,
             node: line.ends()[0].and_then(node_in),
             lines: Vec::new(),
             cause,

@@ -326,7 +326,6 @@ impl<'t> Change<'t> {
         }
     }
 
-    /// Returns the old text and the new one.
     pub(crate) const fn sides(&self) -> [&'t str; 2] {
         [self.old, self.new]
     }

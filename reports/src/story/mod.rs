@@ -252,7 +252,7 @@ impl Story {
         let involved = outcome.violation.as_ref().map_or(&[][..], |violation| &violation.nodes);
         let calm_ns = words::calm_began_ns(outcome).unwrap_or(u64::MAX);
         let faults = chronicle.faults.iter().filter(|it| it.has_effect && it.at_ns < calm_ns);
-        let hit = faults.fold(NodeSet::EMPTY, |hit, fault| hit.union(fault.nodes));
+        let hit = faults.clone().fold(NodeSet::EMPTY, |hit, fault| hit.union(fault.nodes));
         story.nodes = scene::most_eventful(histories, &lanes, involved, hit);
         if involved.len() < story.nodes.len() || involved.len() <= 2 {
             story.blamed = involved.to_vec();
@@ -264,8 +264,7 @@ impl Story {
             history.groups = scene::groups_of(chronicle, history.node);
         }
         story.hidden_nodes = (chronicle.nodes.iter().count() - story.nodes.len()) as u64;
-        story.fault_count =
-            chronicle.faults.iter().filter(|it| it.has_effect && it.at_ns < calm_ns).count() as u64;
+        story.fault_count = faults.count() as u64;
         story.links = scene::link_changes(chronicle, &story.nodes);
         story.other_faults =
             scene::other_periods(outcome, &whole_run::other_faults(words, chronicle));

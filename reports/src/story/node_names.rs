@@ -6,8 +6,9 @@
 use super::values::{readable, round_times, tokens, with_relative_times};
 use interregnum_core::{LocalTime, NodeId, ProcessId};
 use interregnum_sim::cluster::event::EventKind;
-use interregnum_sim::outcome::{Outcome, TraceLine, Violation};
-use interregnum_sim::outcome::{node_number, part_number, with_node_names};
+use interregnum_sim::outcome::{
+    Outcome, TraceLine, Violation, node_number, part_number, with_node_names,
+};
 use interregnum_sim::system::NodeKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -73,7 +74,6 @@ impl NodeNames {
         }
     }
 
-    /// Returns the sentence of a failure.
     pub(crate) fn describe_failure(&self, violation: &Violation) -> String {
         violation.describe(&|node| self.of_node(node))
     }
@@ -160,11 +160,6 @@ impl<'n> Names<'n> {
 /// Returns the node of a process as a trace writes it: `n3` or `n3/p1`.
 pub(crate) fn node_in(process: &str) -> Option<NodeId> {
     node_number(process).map(NodeId)
-}
-
-/// Returns the number of a process on its node.
-pub(crate) fn part_in(process: &str) -> Option<u8> {
-    part_number(process)
 }
 
 /// Writes a long list of consecutive nodes as a range: `n0–n63`.

@@ -118,6 +118,12 @@ fn latest<T>(changes: &[(u64, T)], at_ns: u64) -> Option<&T> {
     changes[..count].last().map(|(_, value)| value)
 }
 
+/// Returns each change with the time from which, and until which, it lasts.
+pub(crate) fn periods<T>(changes: &[(u64, T)]) -> impl Iterator<Item = (u64, u64, &T)> {
+    let ends = changes.iter().skip(1).map(|(at_ns, _)| *at_ns).chain([u64::MAX]);
+    changes.iter().zip(ends).map(|((from_ns, value), to_ns)| (*from_ns, to_ns, value))
+}
+
 /// Names the timers of a process, each with the time that is left at `now_ns`.
 pub(crate) fn describe_timers(process: &StepEnd, now_ns: u64) -> String {
     let mut timers = Vec::new();

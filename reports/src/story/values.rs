@@ -123,7 +123,6 @@ pub(crate) fn cut(text: &str, max_chars: usize, names: &BTreeSet<String>) -> Str
     cut + if has_gap { " …" } else { "" }
 }
 
-/// Closes the brackets that a cut has left open.
 pub(crate) fn with_closed_brackets(mut text: String) -> String {
     let mut closers = Vec::new();
     for sign in text.chars() {

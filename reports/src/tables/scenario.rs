@@ -199,7 +199,6 @@ fn prefix(id: &str) -> &str {
     id.trim_end_matches(|character: char| character.is_ascii_digit())
 }
 
-/// Returns the invariants and the liveness properties.
 pub(crate) fn properties<'p>(all: impl Iterator<Item = &'p PropertyOutcome>) -> [Section; 2] {
     let mut all: Vec<_> = all.collect();
     sort_by_number(&mut all, |property| &property.id);

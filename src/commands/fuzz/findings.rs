@@ -13,8 +13,7 @@ use interregnum_reports::documents::ReportFile;
 use interregnum_reports::explanation::Explanation;
 use interregnum_reports::failure::InvestigatedFailure;
 use interregnum_reports::fuzz::{FindingFile, FoundBug, Smallest};
-use interregnum_reports::stored;
-use interregnum_reports::{KeptRun, ScenarioInfo};
+use interregnum_reports::{KeptRun, ScenarioInfo, stored};
 use interregnum_sim::campaign::cause::TrueFailure;
 use interregnum_sim::campaign::file_names::plain_name;
 use interregnum_sim::campaign::investigation::{SimilarFailures, save_evidence_of_failure};
@@ -51,7 +50,6 @@ pub(super) fn folder_of(out: &Path, id: &str) -> PathBuf {
     out.join(FINDINGS_FOLDER).join(id)
 }
 
-/// Reads the finding in a folder.
 pub(super) fn read_finding(folder: &Path) -> Option<FindingFile> {
     read(folder)
 }
@@ -88,7 +86,7 @@ pub(super) fn record_events(
     loaded: &LoadedScenario,
     mut finding_file: FindingFile,
 ) -> Result<(KeptRun, Explanation), String> {
-    let mut investigation = status.investigation(plan.program, &loaded.scenario)?;
+    let mut investigation = status.investigation(plan.program, &loaded.scenario);
     investigation.records = true;
     let examination =
         investigation.investigate(&finding_file.run.to_investigate(investigation.system));
@@ -106,7 +104,8 @@ pub(super) fn complete_finding(
     loaded: &LoadedScenario,
     case: &ScenarioInfo,
 ) -> Result<bool, String> {
-    let stored = read_finding(&finding_folder(plan, finding))
+    let folder = folder_of(&plan.args.out, &finding.id);
+    let stored = read_finding(&folder)
         .filter(|stored| stored.run.outcome.fingerprint == finding.fingerprint);
     if let Some(stored) = stored {
         let recording = stored.run.recording.as_ref();
@@ -125,7 +124,6 @@ pub(super) fn complete_finding(
     let replay = finding.replay.clone();
     let run = KeptRun::new(outcome, judgement, replay);
     let finding_file = FindingFile { found, case: case.clone(), run };
-    let folder = finding_folder(plan, finding);
     if !folder.join(SCENARIO_FILE).exists() {
         store_scenario(&folder, &loaded.scenario, finding.seed, None)?;
     }
@@ -141,12 +139,11 @@ pub(super) fn reduce_finding(
     finding: &FoundBug,
     runs: &[(&Scenario, u64)],
 ) -> Result<Option<Smallest>, String> {
-    let (Some(first), Some(mut file)) =
-        (runs.first(), read_finding(&finding_folder(plan, finding)))
-    else {
+    let folder = folder_of(&plan.args.out, &finding.id);
+    let (Some(first), Some(mut file)) = (runs.first(), read_finding(&folder)) else {
         return Ok(None);
     };
-    let mut investigation = status.investigation(plan.program, first.0)?;
+    let mut investigation = status.investigation(plan.program, first.0);
     investigation.reduces = true;
     investigation.campaign = Some(SimilarFailures { runs, pool: &plan.pool });
     investigation.effort = plan.args.reduction.effort;
@@ -158,11 +155,10 @@ pub(super) fn reduce_finding(
         return Ok(None);
     }
     // Like the command of the original run, this one works in the folder in which the campaign began.
-    failure.set_reduced_file(&finding_folder(plan, finding).join(SMALLEST_FILE));
+    failure.set_reduced_file(&folder.join(SMALLEST_FILE));
     if system.profile().saves_evidence {
-        let folder = finding_folder(plan, finding).join(NODES_FOLDER);
         let explained = failure.explained_reduction();
-        replace_folder(folder, |to| {
+        replace_folder(folder.join(NODES_FOLDER), |to| {
             save_evidence_of_failure(system, first.0, &failure.run.outcome, explained, to)
         })?;
     }
@@ -177,16 +173,12 @@ pub(super) fn reduce_finding(
     };
     // The reduced scenario expects no failure. So it passes once the bug is fixed.
     scenario.expect = Expectation::default();
-    write_scenario(&finding_folder(plan, finding), SMALLEST_FILE, &to_formatted_json(&scenario))?;
+    write_scenario(&folder, SMALLEST_FILE, &to_formatted_json(&scenario))?;
     let nodes = scenario.cluster.nodes;
     let faults = scenario.fault_count();
     let tried = runs.len();
     file.found.smallest = Some(Smallest::Scenario { nodes, faults, planned, tried, gave_up });
     write_finding(plan, &file, Some(&explanation)).and(Ok(file.found.smallest))
-}
-
-fn finding_folder(plan: &CampaignPlan<'_>, finding: &FoundBug) -> PathBuf {
-    folder_of(&plan.args.out, &finding.id)
 }
 
 /// Writes a scenario into the folder of a finding. An earlier one with that name stays under another name.
@@ -206,7 +198,7 @@ pub(super) fn write_finding(
     let mut documents = documents.map_err(|error| error.to_string())?;
     // `finding.json` is written last. It shows that the other files are complete.
     documents.rotate_left(1);
-    write_files(&finding_folder(plan, &finding_file.found), &documents)
+    write_files(&folder_of(&plan.args.out, &finding_file.found.id), &documents)
 }
 
 /// Writes files into the folder of a finding. They are synced, because the journal relies on them after a power failure.

@@ -4,12 +4,11 @@
 //! shows if it was cut or damaged. Runs after the last intact line are repeated, with the same results.
 
 use super::code::Code;
-use crate::files::{persist, sync_folder, write_error, write_temporary_file};
+use crate::files::{replace_synced, sync_folder, write_error};
 use crate::output::report_folder::JOURNAL_FILE;
 use interregnum_core::Fingerprint;
-use interregnum_reports::format_count;
 use interregnum_reports::fuzz::{CampaignResults, Course};
-use interregnum_reports::stored;
+use interregnum_reports::{format_count, stored};
 use interregnum_sim::campaign::proof::CaughtBug;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -98,14 +97,8 @@ impl Journal {
     /// Replaces the journal in `folder` with one that has a single line.
     pub(super) fn create(folder: &Path, entry: &Entry<'_>) -> Result<Self, String> {
         let path = folder.join(JOURNAL_FILE);
-        let write_first_line = || {
-            let line = to_line(entry)?;
-            let file = write_temporary_file(folder, &line)?;
-            file.as_file().sync_all()?;
-            Ok(file)
-        };
-        let file = write_first_line().map_err(|error: io::Error| write_error(&path, &error))?;
-        persist(file, &path)?;
+        let line = to_line(entry).map_err(|error| write_error(&path, &error))?;
+        replace_synced(folder, JOURNAL_FILE, &line)?;
         _ = std::fs::remove_file(folder.join(WITHDRAWN_FILE));
         sync_folder(folder);
         let file = File::options().append(true).open(&path);

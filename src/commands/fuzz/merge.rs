@@ -5,7 +5,7 @@ use super::account::{CampaignFolder, account_for, account_for_copies};
 use super::findings::{FINDINGS_FOLDER, SMALLEST_FILE, place_finding_file, plain_id};
 use super::further_findings::{self, FurtherFindings};
 use super::journal::{self, Entry, Journal, JournalContent, Schedule};
-use super::report::report_results;
+use super::report::{is_merged_report, report_results};
 use super::{folder, stored_findings};
 use crate::args::{ReportArgs, ResultFormat};
 use crate::exit::CliResult;
@@ -191,9 +191,7 @@ fn choose_parts(
 
 /// Returns true if `fuzz`, and not `report`, may have written findings into this folder.
 fn has_own_findings(path: &Path) -> bool {
-    let state = journal::read(path).ok().and_then(|content| content.state);
-    let is_report = state.is_some_and(|(results, schedule)| schedule.is_of_report(&results));
-    !is_report && !stored_findings::list(path).is_empty()
+    !is_merged_report(path) && !stored_findings::list(path).is_empty()
 }
 
 /// Reads the journal of a shard. If none of its lines can be used, the shard is left out, and the report lists it as

@@ -75,7 +75,6 @@ struct Progress {
     retries: Retries,
 }
 
-/// Runs scenarios with new seeds.
 pub(crate) fn fuzz(program: &Program, args: &FuzzArgs, io: &mut Io) -> CliResult {
     let mut plan = CampaignPlan::new(program, args, io)?;
     let _lock = folder::claim(&args.out)?;
@@ -95,7 +94,6 @@ pub(crate) fn fuzz(program: &Program, args: &FuzzArgs, io: &mut Io) -> CliResult
     Ok(report_results(&state, &schedule, &args.out, args.output.format, verbosity, io))
 }
 
-/// Returns the first seed of a new campaign.
 fn first_seed(args: &FuzzArgs) -> u64 {
     let skipped = args.seeds.map_or(0, |seeds| seeds.first);
     // A hash, so that two numbers that follow each other, such as dates, do not give overlapping seeds.
@@ -226,10 +224,9 @@ impl<'s> CampaignPlan<'s> {
     ) {
         let case = self.program.scenario_info(path, loaded);
         let seeds = Seeds { first: first_seed, count: 0 };
-        let mut summary = ScenarioSummary::new(case, &loaded.scenario, seeds);
-        if let Some(system) = self.program.registry.find(&loaded.scenario.system) {
-            summary = summary.of_system(system).with_conditions(&self.program.registry, loaded);
-        }
+        let summary = ScenarioSummary::new(case, &loaded.scenario, seeds)
+            .of_system(self.program.system_of(&loaded.scenario))
+            .with_conditions(&self.program.registry, loaded);
         state.scenarios.push(summary.with_probes(&loaded.prepared.probes(), &state.scenarios));
     }
 

@@ -13,7 +13,6 @@ use interregnum_reports::terminal::Verbosity;
 use interregnum_reports::{documents, github, junit, terminal};
 use std::path::Path;
 
-/// Prints and stores the results of a campaign.
 pub(super) fn report_results(
     state: &CampaignResults,
     schedule: &Schedule,
@@ -26,7 +25,7 @@ pub(super) fn report_results(
     results.list_seeds_of_parts();
     let chaos_scenarios = schedule.chaos_scenarios.as_deref();
     let course = &schedule.course;
-    let json = results.document(chaos_scenarios, Some(course)).unwrap_or_default();
+    let json = results.document(chaos_scenarios, course).unwrap_or_default();
     let documents = documents::of_campaign(&results, course, &state.of);
     match report_folder::write_report(out, CAMPAIGN_RESULTS, &json, documents, io) {
         Ok(_) if verbosity == Verbosity::Quiet => {}
@@ -45,8 +44,9 @@ pub(super) fn report_results(
         ResultFormat::Json => io.print(&json),
         ResultFormat::Junit => io.print(&junit::of_run(&scenarios, version).unwrap_or_default()),
         ResultFormat::Github => {
+            let campaign = Some((&results, course));
             let summary =
-                |max_bytes| github::campaign_summary(&results, course, version, max_bytes);
+                |max_bytes| github::summary(&scenarios, campaign, None, version, max_bytes);
             let heading = github::heading("fuzz", scenarios.verdict(), scenarios.error.is_some());
             github_summary::publish(io, &heading, summary, &github::annotations(&scenarios));
         }
@@ -61,7 +61,6 @@ pub(super) fn report_results(
     Exit::Internal
 }
 
-/// Returns the results with the stored runs of the findings.
 fn with_stored_runs(state: &CampaignResults, out: &Path) -> CampaignResults {
     let mut results = state.clone();
     for finding in &state.findings {

@@ -29,8 +29,7 @@ use interregnum_sim::measure::limits::is_on_measure;
 use interregnum_sim::outcome::verdict::{Doubt, Judgement, Verdict, judge};
 use interregnum_sim::outcome::{Observed, Outcome};
 use interregnum_sim::run::monitor::Monitor as _;
-use interregnum_sim::scenario::Scenario;
-use interregnum_sim::scenario::{Bound, Limit};
+use interregnum_sim::scenario::{Bound, Limit, Scenario};
 use std::ops::ControlFlow;
 use std::time::{Instant, SystemTime};
 
@@ -58,7 +57,6 @@ pub(super) struct CampaignSession<'s> {
 }
 
 impl<'s> CampaignSession<'s> {
-    /// Continues from this progress.
     pub(super) fn begin(
         plan: &'s CampaignPlan<'s>,
         Progress { state, schedule, retries }: Progress,
@@ -119,7 +117,6 @@ impl<'s> CampaignSession<'s> {
         self.write_journal()
     }
 
-    /// Writes the state to the journal.
     fn write_journal(&mut self) -> Result<(), String> {
         let start = Instant::now();
         self.state.seconds = self.status.seconds();
@@ -373,10 +370,8 @@ impl<'s> CampaignSession<'s> {
         let (run, explanation) =
             findings::record_events(self.plan, &self.status, loaded, finding_file)?;
         // The reduction of real programs comes after the campaign, and may take minutes.
-        let system = self.plan.program.registry.find(&loaded.scenario.system);
-        if system.is_some_and(|system| system.profile().saves_evidence)
-            && !self.plan.args.output.quiet
-        {
+        let system = self.plan.program.system_of(&loaded.scenario);
+        if system.profile().saves_evidence && !self.plan.args.output.quiet {
             let text = terminal::explanation(self.io.stderr_style(), &run, &explanation);
             self.status.line.suspend(|| self.io.print_note(&text));
         }

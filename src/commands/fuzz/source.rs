@@ -5,7 +5,7 @@
 
 use super::CampaignPlan;
 use super::findings::{SCENARIO_FILE, read_finding, write_scenario};
-use crate::files::{persist, sync_folder, write_error, write_temporary_file};
+use crate::files::{replace_synced, sync_folder};
 use interregnum_core::Fingerprint;
 use interregnum_sim::outcome::{as_hex, as_text};
 use interregnum_sim::registry::LoadedScenario;
@@ -15,7 +15,7 @@ use interregnum_sim::scenario::{
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::{ErrorKind, Write as _};
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 /// The source of `scenario.json`. It has JSON, but no extension, so that nothing takes it for a scenario.
@@ -159,14 +159,8 @@ pub(super) fn store_noted_files(plan: &CampaignPlan<'_>, folder: &Path) -> Resul
 }
 
 fn write_json(folder: &Path, name: &str, value: &impl Serialize) -> Result<(), String> {
-    let path = folder.join(name);
-    let write = || {
-        let mut file = write_temporary_file(folder, &serde_json::to_string(value)?)?;
-        file.write_all(b"\n")?;
-        file.as_file().sync_all()?;
-        Ok(file)
-    };
-    persist(write().map_err(|error| write_error(&path, &error))?, &path)?;
+    let text = serde_json::to_string(value).map_err(|error| error.to_string())?;
+    replace_synced(folder, name, &(text + "\n"))?;
     sync_folder(folder);
     Ok(())
 }

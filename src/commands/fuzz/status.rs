@@ -68,17 +68,16 @@ impl CampaignStatus {
         TimeLimit { end: remaining_time.and_then(|time| self.started.checked_add(time)) }
     }
 
-    /// Prepares the investigation of a finding.
     pub(super) fn investigation<'i>(
         &'i self,
         program: &'i Program,
         scenario: &'i Scenario,
-    ) -> Result<Investigation<'i>, String> {
-        let system = program.registry.find(&scenario.system).ok_or("the system is not known")?;
-        let mut investigation = Investigation::new(system, scenario, &self.line);
+    ) -> Investigation<'i> {
+        let mut investigation =
+            Investigation::new(program.system_of(scenario), scenario, &self.line);
         let extra = MIN_EXTRA_TIME.max(self.time_budget.unwrap_or_default() / 10);
         investigation.deadline = self.time_limit().end.and_then(|end| end.checked_add(extra));
-        Ok(investigation)
+        investigation
     }
 
     /// Updates the line, unless it was updated just before.

@@ -52,7 +52,6 @@ impl RunningClients {
         }
     }
 
-    /// Returns the time since the clients were started.
     fn elapsed(&self) -> Span {
         Span::nanos(u64::try_from(self.started.elapsed().as_nanos()).unwrap_or(u64::MAX))
     }
@@ -102,7 +101,6 @@ impl RunningClients {
         if is_interrupted() { Ok(()) } else { faults.list_waiting(processes) }
     }
 
-    /// Carries out the actions that the workload requested.
     fn carry_out(&mut self, actions: Vec<EncodedAction>) {
         for action in actions {
             match action {

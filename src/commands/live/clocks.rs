@@ -22,12 +22,10 @@ struct FaultyClock {
 }
 
 impl FaultyClocks {
-    /// Returns the faults of a node's clocks.
     pub(super) fn of(&self, node: NodeId) -> ClockFaults {
         self.0.get(&node).map(|clock| clock.faults.clone()).unwrap_or_default()
     }
 
-    /// Begins the effect of a fault on the clocks of a node.
     pub(super) fn begin(&mut self, node: NodeId, fault: u32, effect: ClockEffect) {
         let clock = self.0.entry(node).or_default();
         if clock.effects.iter().all(|(number, _)| *number != fault) {
@@ -36,7 +34,6 @@ impl FaultyClocks {
         }
     }
 
-    /// Ends the effect of a fault on the clocks of a node.
     pub(super) fn end(&mut self, node: NodeId, fault: u32) {
         let clock = self.0.entry(node).or_default();
         clock.effects.retain(|(number, _)| *number != fault);

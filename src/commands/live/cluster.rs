@@ -50,9 +50,10 @@ struct ClusterFile {
 }
 
 impl ClusterFile {
-    fn settings(self, keys: Keys) -> ClusterSettings {
+    fn into_cluster(self, number: u64, keys: Keys) -> ClusterFolder {
         let processes = self.processes.into_iter().collect();
-        ClusterSettings { processes, keys, recording_limit: self.record }
+        let settings = ClusterSettings { processes, keys, recording_limit: self.record };
+        ClusterFolder { number, seed: self.seed.0, revision: self.protocol_revision, settings }
     }
 }
 
@@ -104,11 +105,9 @@ impl ClusterFolder {
             let path = folder.join(name);
             fs::write(&path, bytes).map_err(|error| path_error(&path, &error))?;
         }
-        let seed = file.seed.0;
-        Ok(Self { number, seed, revision: file.protocol_revision, settings: file.settings(keys) })
+        Ok(file.into_cluster(number, keys))
     }
 
-    /// Reads the folder of a cluster.
     pub(super) fn read(folder: &Path) -> Result<Self, String> {
         let path = folder.join(SETTINGS_FILE);
         let text = fs::read(&path).map_err(|error| {
@@ -123,8 +122,7 @@ impl ClusterFolder {
         let number = u64::from_str_radix(&file.cluster, 16)
             .map_err(|error| format!("{}: `cluster`: {error}", path.display()))?;
         let keys = Keys::read(&folder.join(KEY_FILE)).map_err(|error| error.to_string())?;
-        let seed = file.seed.0;
-        Ok(Self { number, seed, revision: file.protocol_revision, settings: file.settings(keys) })
+        Ok(file.into_cluster(number, keys))
     }
 }
 
@@ -146,7 +144,6 @@ pub(super) struct ClientCalls {
     pub(super) calls: Vec<ClientCall>,
 }
 
-/// Writes the calls of the clients.
 pub(super) fn write_calls(cluster: &Path, calls: &ClientCalls) -> Result<(), String> {
     let path = cluster.join(CALLS_FILE);
     let bytes = encode(calls).map_err(|error| error.to_string())?;
@@ -176,7 +173,6 @@ pub(super) fn read_faults(cluster: &Path) -> Result<Vec<InjectedFault>, String> 
     }
 }
 
-/// Returns the path of a process's data folder.
 pub(super) fn data_folder(cluster: &Path, process: ProcessId) -> PathBuf {
     cluster.join(process.to_string().replace('/', "-"))
 }

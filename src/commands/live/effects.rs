@@ -76,11 +76,12 @@ pub(super) fn effects_of(
         FaultKind::DiskError(errors) => hit.disks(disk_errors(errors)),
         _ => return refuse(fault.field()),
     };
-    simulated_field(fault, kind).map_or(Ok(effects), refuse)
+    simulated_field(fault).map_or(Ok(effects), refuse)
 }
 
 /// Returns a field that several kinds share and only the simulator supports, if the fault has one.
-fn simulated_field(fault: &Fault, kind: &FaultKind) -> Option<&'static str> {
+fn simulated_field(fault: &Fault) -> Option<&'static str> {
+    let kind = &fault.kind;
     let only = kind.message_filter();
     let links = only.and_then(|only| only.links);
     let fields = [

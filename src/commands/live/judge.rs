@@ -5,6 +5,7 @@ use crate::Program;
 use crate::args::{JudgeArgs, OutputArgs};
 use crate::exit::{CliResult, Exit};
 use crate::io::Io;
+use crate::output::report_folder::claim_folder;
 use crate::output::result_output::ResultOutput;
 use crate::progress::RunProgress;
 use interregnum_core::behaviour::Behaviour;
@@ -110,8 +111,7 @@ fn find_behaviour(
 pub(crate) fn judge(program: &Program, args: &JudgeArgs, io: &mut Io) -> CliResult {
     let path = args.folder.join(SCENARIO_FILE);
     let loaded = super::load_scenario(program, &path, io).ok_or("nothing was judged")?;
-    let system = program.registry.find(&loaded.scenario.system);
-    let system = system.ok_or("the system is not known")?;
+    let system = program.system_of(&loaded.scenario);
     let cluster = ClusterFolder::read(&args.folder)?;
     let processes = cluster.settings.processes.keys();
     let recordings: Result<Vec<_>, _> =
@@ -185,16 +185,14 @@ fn write_report(
     io: &mut Io,
 ) -> Result<(), String> {
     let OutputArgs { format, quiet } = args.output;
+    let _lock = args.out.as_deref().map(claim_folder).transpose()?;
     let mut output = ResultOutput::begin(io, format, args.out.as_deref(), &program.version)?;
     output.add_run(record);
     if !(quiet && record.judgement.verdict == Verdict::Passed) {
         let text = terminal::summary(output.io.style(), &summary);
         output.print_text(&text);
     }
-    let summaries = [summary];
-    let results =
-        CommandResults { summaries: &summaries, interrupted: false, error: None, doubts: &[] };
-    let page = output.end(&results);
+    let page = output.end(&CommandResults::of(&[summary]));
     if let Some(error) = output.output_error.take() {
         return Err(error);
     }

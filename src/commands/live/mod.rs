@@ -42,7 +42,7 @@ fn load_scenario(program: &Program, path: &Path, io: &mut Io) -> Option<LoadedSc
         && scenario.has_fixed_members()
         && scenario.workload.remove(Members::FIELD).is_some()
     {
-        *prepared = program.registry.find(&scenario.system)?.prepare(scenario).ok()?;
+        *prepared = program.system_of(scenario).prepare(scenario).ok()?;
     }
     Some(loaded)
 }

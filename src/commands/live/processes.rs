@@ -41,7 +41,6 @@ enum ProcessState {
 }
 
 impl Processes {
-    /// Starts all processes.
     pub(super) fn start(
         folder: &Path,
         ids: impl Iterator<Item = ProcessId>,
@@ -70,7 +69,6 @@ impl Processes {
         std::mem::take(&mut self.unexpectedly_ended)
     }
 
-    /// Returns the processes that are not running.
     pub(super) fn stopped(&self) -> Vec<ProcessId> {
         let is_stopped =
             |process: &ClusterProcess| !matches!(process.state, ProcessState::Running(_));
@@ -78,7 +76,6 @@ impl Processes {
         stopped.map(|(id, _)| *id).collect()
     }
 
-    /// Returns the faults so far.
     pub(super) fn injected(&self) -> &[InjectedFault] {
         &self.injected
     }
@@ -131,7 +128,6 @@ impl Processes {
         }
     }
 
-    /// Begins a fault that hits these targets.
     pub(super) fn begin(
         &mut self,
         fault: u32,
@@ -238,7 +234,6 @@ impl ClusterProcess {
         self.effects.iter().any(|(_, present)| present == effect)
     }
 
-    /// Returns true if disk operations of the process can fail.
     fn has_disk_error(&self) -> bool {
         let is_error = |fault: &DiskFault| matches!(fault, DiskFault::Errors { .. });
         self.injected_faults().disk.iter().any(is_error)

@@ -192,7 +192,6 @@ const LOCAL_SOURCE_NOTE: &str = "it needs the source of Interregnum on this comp
 const LOCAL_REPOSITORY_NOTE: &str = "it needs a git repository on this computer; GitHub can test it if --source is a URL \
      that GitHub can reach\n";
 
-/// Writes the files of the template.
 pub(crate) fn create_project(program: &Program, args: &NewArgs, io: &mut Io) -> CliResult {
     let exit = match args.template {
         Template::Short => create_protocol(program, args, SHORT_FILES, io),

@@ -29,8 +29,7 @@ use interregnum_sim::outcome::Outcome;
 use interregnum_sim::outcome::verdict::{Verdict, judge};
 use interregnum_sim::record::chronicle::Chronicle;
 use interregnum_sim::registry::{AnySystem, LoadedScenario};
-use interregnum_sim::run::monitor::Chronicler;
-use interregnum_sim::run::monitor::{Cancelled, Monitor};
+use interregnum_sim::run::monitor::{Cancelled, Chronicler, Monitor};
 use interregnum_sim::run::panics::describe_panic;
 use interregnum_sim::scenario::replay_hash;
 use interregnum_sim::system::profile::PROGRAMS_SYSTEM;
@@ -43,7 +42,6 @@ use trace_printer::TracePrinter;
 
 const VERDICT_FOLLOWS: &str = "the verdict that follows is that of the new run";
 
-/// Repeats the run of one seed.
 pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> CliResult {
     let path = args.path.display();
     let selects_lines = args.from.is_some() || args.until.is_some() || !args.nodes.is_empty();
@@ -70,7 +68,7 @@ pub(crate) fn replay(program: &Program, args: &ReplayArgs, io: &mut Io) -> CliRe
         Some(seed) => seed,
         None => default_seed()?.unwrap_or(DEFAULT_SEED),
     };
-    let system = program.registry.find(&loaded.scenario.system).ok_or(CliError::PRINTED)?;
+    let system = program.system_of(&loaded.scenario);
     let nodes = Nodes::of(system, &loaded.scenario);
     let selected = nodes.select(&args.nodes)?;
     let selected_ids = selected.ids.iter().copied().collect();
@@ -211,15 +209,10 @@ fn report_changed_files(
             io.print_note_line(&line);
         }
     } else if !is_unrepeatable(outcome) {
-        let causes = inputs::possible_causes(loaded, outcome.seed, expected);
-        io.print_error_lines(
-            &[
-                vec![describe_difference(outcome, expected)],
-                causes,
-                vec![VERDICT_FOLLOWS.to_owned()],
-            ]
-            .concat(),
-        );
+        let mut lines = vec![describe_difference(outcome, expected)];
+        lines.extend(inputs::possible_causes(loaded, outcome.seed, expected));
+        lines.push(VERDICT_FOLLOWS.to_owned());
+        io.print_error_lines(&lines);
         return true;
     }
     false
@@ -292,9 +285,7 @@ fn print_result(
         replay.push_str(SOUND_OPTION);
     }
     let record = RunRecord { case: &case, outcome, judgement: &judgement, replay: &replay };
-    let Some(system) = program.registry.find(&loaded.scenario.system) else {
-        return Exit::Internal;
-    };
+    let system = program.system_of(&loaded.scenario);
     let seeds = Seeds::one(outcome.seed);
     let mut summary = ScenarioSummary::new(case.clone(), &loaded.scenario, seeds).of_system(system);
     summary.add_run(&record);
@@ -350,7 +341,8 @@ fn print_result(
     difference(program, args, system, outcome, io).unwrap_or(Exit::of_verdict(summary.verdict()))
 }
 
-/// Reports if the run is not the expected one, unless that has another explanation.
+/// Reports if the run is not the expected one, unless that has another explanation. It is an internal error only if the
+/// version identifies all code of the run. Otherwise the code of the systems has probably changed.
 fn difference(
     program: &Program,
     args: &ReplayArgs,
@@ -359,18 +351,9 @@ fn difference(
     io: &mut Io,
 ) -> Option<Exit> {
     let expected = args.fingerprint.filter(|expected| *expected != outcome.fingerprint)?;
-    let is_unexplained = !is_unrepeatable(outcome) && !system.profile().reads_host_files;
-    is_unexplained.then(|| report_difference(program, outcome, expected, io))
-}
-
-/// Reports that the fingerprint differs from the expected one. That is an internal error only if the version identifies
-/// all code of the run. Otherwise the code of the systems has probably changed.
-fn report_difference(
-    program: &Program,
-    outcome: &Outcome,
-    expected: Fingerprint,
-    io: &mut Io,
-) -> Exit {
+    if is_unrepeatable(outcome) || system.profile().reads_host_files {
+        return None;
+    }
     let seed = outcome.seed;
     let message = describe_difference(outcome, expected);
     let version = program.version_parts();
@@ -381,14 +364,14 @@ fn report_difference(
                 "each seed has its own fingerprint: if {seed:#x} is not the seed of the original run, this is no error"
             ),
         ]);
-        return Exit::Internal;
+        return Some(Exit::Internal);
     }
     let cause = format!(
         "the code has changed since that run although {} is still version {}, or {seed:#x} is not its seed",
         program.name, version.command
     );
     io.print_error_lines(&[message, cause]);
-    Exit::Usage
+    Some(Exit::Usage)
 }
 
 /// The last line of a JSON trace.

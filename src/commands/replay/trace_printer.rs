@@ -56,13 +56,12 @@ impl<'p> TracePrinter<'p> {
             TraceFormat::Shiviz => drop(shiviz.begin(io)),
         }
         let selected_nodes = nodes.ids.iter().map(ToString::to_string).collect();
-        let pending_replies = BTreeMap::new();
         Self {
             args,
             io,
             selected_nodes,
             names: nodes.names,
-            pending_replies,
+            pending_replies: BTreeMap::new(),
             printed_lines: 0,
             chrome,
             shiviz,

@@ -32,7 +32,7 @@ impl<'s> RunSession<'s> {
         summary: &mut ScenarioSummary,
         do_seeds_follow: bool,
     ) {
-        let Some(system) = self.program.registry.find(&scenario.system) else { return };
+        let system = self.program.system_of(scenario);
         let mut text = String::new();
         for run in summary.runs_to_record() {
             let seed = run.outcome.seed;
@@ -60,7 +60,7 @@ impl<'s> RunSession<'s> {
         scenario: &Scenario,
         summary: &mut ScenarioSummary,
     ) {
-        let Some(system) = self.program.registry.find(&scenario.system) else { return };
+        let system = self.program.system_of(scenario);
         let name = path.file_stem().unwrap_or_default().to_string_lossy();
         self.explain_originals(path, scenario, summary, false);
         let mut originals = std::mem::take(&mut self.originals);

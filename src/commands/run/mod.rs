@@ -15,6 +15,7 @@ use crate::output::result_output::ResultOutput;
 use crate::progress::RunProgress;
 use crate::signals::is_interrupted;
 use failures::Original;
+use interregnum_reports::explanation::NodeNames;
 use interregnum_reports::json::CommandResults;
 use interregnum_reports::terminal::{changes_since, summary_among_others};
 use interregnum_reports::{
@@ -29,9 +30,8 @@ use interregnum_sim::campaign::{
 use interregnum_sim::outcome::verdict::{Judgement, Verdict, judge};
 use interregnum_sim::outcome::{Observed, Outcome};
 use interregnum_sim::record::chronicle::Chronicle;
-use interregnum_sim::registry::LoadedScenario;
-use interregnum_sim::run::monitor::Chronicler;
-use interregnum_sim::run::monitor::Monitor;
+use interregnum_sim::registry::{AnySystem, LoadedScenario};
+use interregnum_sim::run::monitor::{Chronicler, Monitor};
 use interregnum_sim::scenario::{ExpectedResult, Scenario};
 use interregnum_sim::system::profile::PROGRAMS_SYSTEM;
 use rayon::ThreadPool;
@@ -57,7 +57,6 @@ const MAX_PRINTED_FAILURES: u64 = 3;
 /// threads wait for the longest run.
 const BATCH_PER_THREAD: usize = 40;
 
-/// Runs every scenario with every seed.
 pub(crate) fn run(program: &Program, args: &RunArgs, io: &mut Io) -> CliResult {
     let OutputArgs { format, quiet } = args.output;
     let mut scenarios = input::load_scenarios(program, &args.paths, quiet, io)?;
@@ -85,12 +84,7 @@ pub(crate) fn run(program: &Program, args: &RunArgs, io: &mut Io) -> CliResult {
         pool: &pool,
         progress: &progress,
         regressions,
-        output: ResultOutput::begin_in_locked_folder(
-            io,
-            format,
-            args.out.as_deref(),
-            &program.version,
-        )?,
+        output: ResultOutput::begin(io, format, args.out.as_deref(), &program.version)?,
         summaries: Vec::new(),
         originals: BTreeMap::new(),
         renewed: Vec::new(),
@@ -221,8 +215,7 @@ impl RunSession<'_> {
         if let Some(chronicle) = chronicle {
             summary.tell_story(&chronicle);
         }
-        let system = self.program.registry.find(&loaded.scenario.system);
-        if system.is_some_and(|system| system.profile().affords_further_runs) {
+        if self.program.system_of(&loaded.scenario).profile().affords_further_runs {
             let shows_states = self.tells_stories && self.args.out.is_some();
             summary.complete_story(shows_states, &|outcome, window| {
                 trace_window(&*loaded.prepared, outcome, window, self.progress)
@@ -230,7 +223,6 @@ impl RunSession<'_> {
         }
     }
 
-    /// Returns the number of runs of the scenarios that are done.
     fn runs_made(&self) -> u64 {
         self.summaries.iter().map(|summary| summary.runs).sum()
     }
@@ -256,10 +248,8 @@ impl RunSession<'_> {
             self.args.output.format == ResultFormat::Human || self.regressions.is_some();
         let runs_once =
             is_explained && !self.args.verify && scenarios[0].1.scenario.system == PROGRAMS_SYSTEM;
-        if self.args.verbose
-            && let Some(system) = self.program.registry.find(&scenarios[0].1.scenario.system)
-        {
-            system.take_rest_places();
+        if self.args.verbose {
+            self.program.system_of(&scenarios[0].1.scenario).take_rest_places();
         }
         let run = |campaign: &Campaign<'_>| {
             let chronicler = Chronicler::new(progress);
@@ -329,11 +319,13 @@ impl RunSession<'_> {
 
     /// Says that the seed or schedule of a file is outdated, and gives the result of the search for another one.
     fn print_outdated(&mut self, path: &Path, own: &str, result: &str) {
-        let io = &mut *self.output.io;
-        let note =
-            format!("{}: {own} does not show the expected failure; {result}", path.display());
+        let path = path.display();
+        self.note(&format!("{path}: {own} does not show the expected failure; {result}"));
+    }
+
+    fn note(&mut self, line: &str) {
         if !self.args.output.quiet {
-            self.progress.line.suspend(|| io.print_note_line(&note));
+            self.progress.line.suspend(|| self.output.io.print_note_line(line));
         }
     }
 
@@ -354,16 +346,14 @@ impl RunSession<'_> {
             Some(Ok(Some(outcome))) => Seeds::one(outcome.seed),
             _ => campaign.seeds,
         };
-        let node_names = self.program.node_names(loaded);
+        let system = self.program.system_of(&loaded.scenario);
+        let node_names = NodeNames::of(system.description().node_kinds);
         let mut summary = ScenarioSummary::new(case.clone(), &loaded.scenario, seeds)
             .requiring_sometimes(self.args.require_sometimes)
-            .with_probes(&loaded.prepared.probes(), &self.summaries);
-        let system = self.program.registry.find(&loaded.scenario.system);
-        if let Some(system) = system {
-            summary = summary.of_system(system);
-            if self.args.verbose && batch_result.is_none() {
-                system.take_rest_places();
-            }
+            .with_probes(&loaded.prepared.probes(), &self.summaries)
+            .of_system(system);
+        if self.args.verbose && batch_result.is_none() {
+            system.take_rest_places();
         }
         if self.args.out.is_some() || self.args.output.format != ResultFormat::Human {
             summary = summary.with_conditions(&self.program.registry, loaded);
@@ -425,20 +415,18 @@ impl RunSession<'_> {
                 CampaignEnd { runs, interrupted: runs == 0 }
             }),
         };
-        self.print_costs_and_rests(&loaded.scenario);
+        self.print_costs_and_rests(system);
         if summary.failed == 0
-            && !self.args.output.quiet
             && let Some(note) = crate::workload::describe_untried(&loaded.scenario)
         {
-            let io = &mut *self.output.io;
-            self.progress.line.suspend(|| io.print_note_line(&note));
+            self.note(&note);
         }
         let is_shown = self.tells_stories || summary.verdict() != Some(Verdict::Passed);
-        let is_cheap = system.filter(|system| system.profile().affords_further_runs);
-        let has_page = self.args.out.is_some() && (self.tells_stories || is_cheap.is_some());
+        let is_cheap = system.profile().affords_further_runs;
+        let has_page = self.args.out.is_some() && (self.tells_stories || is_cheap);
         if is_shown && is_explained {
             self.explain(path, &loaded.scenario, &mut summary);
-        } else if let Some(system) = is_cheap.filter(|_| has_page) {
+        } else if is_cheap && has_page {
             let investigation = Investigation::new(system, &loaded.scenario, self.progress);
             summary.explain_runs(|run| investigation.investigate(&run.to_investigate(system)));
         }
@@ -468,19 +456,16 @@ impl RunSession<'_> {
     }
 
     /// Several scenarios may run at once, and their sums cannot be told apart.
-    fn print_costs_and_rests(&mut self, scenario: &Scenario) {
+    fn print_costs_and_rests(&mut self, system: &dyn AnySystem) {
         if self.is_alone
             && !self.args.output.quiet
-            && let Some(system) = self.program.registry.find(&scenario.system)
             && let Some(time) = system.take_processor_time()
         {
-            let mut notes = vec![time.to_string()];
+            self.note(&time.to_string());
             if self.args.verbose {
-                notes.extend(rest_places::describe(system.take_rest_places()));
-            }
-            let io = &mut *self.output.io;
-            for note in notes {
-                self.progress.line.suspend(|| io.print_note_line(&note));
+                for line in rest_places::describe(system.take_rest_places()) {
+                    self.note(&line);
+                }
             }
         }
     }
@@ -492,7 +477,8 @@ impl RunSession<'_> {
         let has_passed = summary.verdict() == Some(Verdict::Passed);
         let is_short = has_passed && (!self.tells_stories || self.args.output.quiet);
         let mut text = match (is_short, self.args.verbose) {
-            (true, is_verbose) => terminal::short_summary(style, summary, !is_verbose),
+            (true, true) => terminal::short_summary(style, summary),
+            (true, false) => String::new(),
             (false, true) => terminal::summary(style, summary),
             (false, false) if has_passed && !self.is_alone => summary_among_others(style, summary),
             (false, false) => terminal::brief_summary(style, summary),

@@ -83,7 +83,6 @@ struct Field {
 }
 
 impl FaultFields {
-    /// Describes the kind of fault with this name.
     pub(super) fn of(registry: &Registry, kind: &str) -> Self {
         let schema = scenario_schema(registry);
         let mut reader = SchemaReader { defs: &schema["$defs"], objects: BTreeMap::new() };
@@ -111,7 +110,6 @@ impl FaultFields {
         }
     }
 
-    /// Returns the tables for the terminal.
     pub(super) fn text(&self, style: TerminalStyle) -> String {
         let mut text = format!("  {}\n  {}\n", self.what, self.about);
         let table = |name: &str, fields: &[Field]| fields_table(style, name, fields, &self.values);
@@ -150,11 +148,9 @@ impl ScenarioFields {
         self.fields.iter().map(|field| field.field.as_str())
     }
 
-    /// Returns the tables for the terminal.
     pub(super) fn text(&self, style: TerminalStyle) -> String {
         let mut text = fields_table(style, "scenario", &self.fields, &self.values);
-        let values = self.values.iter();
-        for (name, fields) in values {
+        for (name, fields) in &self.values {
             text += &fields_table(style, name, fields, &self.values);
         }
         let all = std::iter::once(&self.fields).chain(self.values.values());
@@ -167,7 +163,6 @@ impl ScenarioFields {
 }
 
 impl SystemFields {
-    /// Describes the fields of this system.
     pub(super) fn of(system: &dyn AnySystem) -> Self {
         let mut values = BTreeMap::new();
         let mut fields = |schema: Value| {
@@ -191,7 +186,6 @@ impl SystemFields {
         }
     }
 
-    /// Returns the tables for the terminal.
     pub(super) fn text(&self, style: TerminalStyle) -> String {
         let mut text = format!("  {}: {}\n", self.system, self.about);
         for (name, fields) in [("settings", &self.settings), ("workload", &self.workload)] {
@@ -201,8 +195,7 @@ impl SystemFields {
                 text += &fields_table(style, name, fields, &self.values);
             }
         }
-        let values = self.values.iter();
-        for (name, fields) in values {
+        for (name, fields) in &self.values {
             text += &fields_table(style, name, fields, &self.values);
         }
         let all = [&self.settings, &self.workload].into_iter().chain(self.values.values());
@@ -213,7 +206,6 @@ impl SystemFields {
 /// The fields of values that are objects, by the name of the value.
 type ObjectFields = BTreeMap<String, Vec<Field>>;
 
-/// Formats a table of fields.
 fn fields_table(
     style: TerminalStyle,
     name: &str,
@@ -253,7 +245,6 @@ fn forms_table(style: TerminalStyle, forms: &[(&str, &str)]) -> String {
 }
 
 impl Field {
-    /// Returns the cells of a table row.
     fn row(&self, values: &ObjectFields) -> Vec<String> {
         let default = match &self.default {
             Some(Value::Object(fields)) => self.format_changed_fields(fields, values),
@@ -360,7 +351,6 @@ impl<'s> SchemaReader<'s> {
     }
 }
 
-/// Returns a description as one line.
 fn one_line(description: &Value) -> String {
     description.as_str().unwrap_or_default().replace('\n', " ")
 }

@@ -62,7 +62,6 @@ impl Meanings {
         Self { measures, count_meanings, properties }
     }
 
-    /// Returns the tables for the terminal.
     pub(super) fn text(&self, style: TerminalStyle) -> String {
         let mut measures = Vec::new();
         for Measure { name, unit, needs, what, .. } in &self.measures {

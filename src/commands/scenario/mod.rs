@@ -71,8 +71,7 @@ fn glossary(
     system: Option<&str>,
     style: TerminalStyle,
 ) -> Result<String, String> {
-    let describe =
-        |system: &dyn AnySystem| listing::glossary_with_bugs(style, &program.registry, system);
+    let describe = |system: &dyn AnySystem| listing::glossary(style, &program.registry, system);
     match system {
         None => Ok(program.registry.iter().map(describe).collect::<Vec<_>>().join("\n")),
         Some(id) => describe_system(program, id, describe),
@@ -217,7 +216,6 @@ fn check_as_json(program: &Program, paths: &[PathBuf], io: &mut Io) -> CliResult
     Ok(exit)
 }
 
-/// Lists scenarios in a table or a JSON document.
 fn list(program: &Program, paths: &[PathBuf], format: Format, io: &mut Io) -> CliResult {
     let mut exit = Exit::Passed;
     let mut listed = Vec::new();
@@ -258,7 +256,6 @@ fn refuse_built_in(program: &Program, files: &[PathBuf]) -> Result<(), String> {
     ))
 }
 
-/// Writes a first scenario for a system.
 fn create_scenario(
     program: &Program,
     path: &Path,

@@ -6,7 +6,7 @@ use crate::formats::bars::chart::{
 };
 use crate::formats::bars::figure::{self, Figure, LEFT, Paint, WIDTH, cut};
 use crate::formatting::format_time;
-use crate::results::distribution::{Distribution, Distributions};
+use crate::results::distribution::Distribution;
 use interregnum_core::Span;
 use interregnum_sim::system::TimingFigure;
 use maud::{Html, html};
@@ -79,16 +79,12 @@ pub(super) fn outage_lengths(compared: &ComparisonResults) -> Html {
 }
 
 /// Draws the median and the worst value of a measure for each row. Only the values of a setting are joined by lines.
-pub(super) fn measure_by_row(
-    compared: &ComparisonResults,
-    distributions: &[Distributions],
-    measure: &Distribution,
-) -> Html {
+pub(super) fn measure_by_row(compared: &ComparisonResults, measure: &Distribution) -> Html {
     const MAX_LABELS: usize = 5;
     let mut medians = Vec::new();
     let mut worst = Vec::new();
-    for (x, own) in (0..).map(|row| row * ROW_STEP + ROW_STEP / 2).zip(distributions) {
-        if let Some(distribution) = own.0.iter().find(|it| it.title == measure.title) {
+    for (x, row) in (0..).map(|row| row * ROW_STEP + ROW_STEP / 2).zip(&compared.rows) {
+        if let Some(distribution) = row.distribution_like(measure) {
             medians.push((x, distribution.percentile(50).min(MAX_VALUE)));
             worst.push((x, distribution.worst.min(MAX_VALUE)));
         }

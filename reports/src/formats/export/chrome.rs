@@ -11,11 +11,10 @@
 //! Times are in microseconds with three decimals, and are computed without floats.
 
 use super::RecentLines;
-use crate::formats::highlight_bars::{Bar, BarChart};
+use crate::formats::highlight_bars::{Bar, bars_of};
 use crate::formatting::printable_text;
 use interregnum_sim::check::HighlightKind;
-use interregnum_sim::outcome::{Outcome, TraceLine};
-use interregnum_sim::outcome::{node_number, part_number};
+use interregnum_sim::outcome::{Outcome, TraceLine, node_number, part_number};
 use serde::Serialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -85,7 +84,6 @@ impl<'e> ChromeEvent<'e> {
     }
 }
 
-/// Converts nanoseconds to microseconds.
 fn micros(nanos: u64) -> Option<Box<RawValue>> {
     RawValue::from_string(format!("{}.{:03}", nanos / 1_000, nanos % 1_000)).ok()
 }
@@ -199,8 +197,7 @@ impl ChromeTrace {
     /// # Errors
     /// Returns an error if writing fails.
     pub fn end(&mut self, writer: &mut dyn Write, outcome: &Outcome) -> io::Result<()> {
-        let end = outcome.virtual_ns.max(1);
-        let bars = BarChart::of(outcome, end).map_or(Vec::new(), |chart| chart.bars);
+        let bars = bars_of(outcome, outcome.virtual_ns.max(1));
         for (number, bar) in (0..).zip(&bars) {
             self.write_bar(writer, number, bar)?;
         }
@@ -249,7 +246,6 @@ fn track_of(name: &str) -> Track {
     }
 }
 
-/// Returns the trace of a recording.
 #[must_use]
 pub(crate) fn chrome_trace(lines: &[TraceLine], outcome: &Outcome) -> String {
     let mut text = Vec::new();

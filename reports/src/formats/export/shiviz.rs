@@ -93,7 +93,6 @@ impl ShivizLog {
         self.lines.bytes
     }
 
-    /// Formats a clock with the names of the hosts.
     fn clock_text(&self, clock: &[u32]) -> String {
         let mut text = String::from("{");
         for (number, name) in self.hosts.values() {
@@ -113,7 +112,6 @@ fn host_name_char(c: char) -> char {
     if c.is_whitespace() || c == '"' { '_' } else { c }
 }
 
-/// Returns the log of a recording.
 #[must_use]
 pub(crate) fn shiviz_log(lines: &[TraceLine]) -> String {
     let mut text = Vec::new();

@@ -1,9 +1,9 @@
 use super::*;
-use crate::test_data::{self, HOSTILE};
+use crate::test_data::{self, HOSTILE, results};
 use interregnum_sim::outcome::Observed;
 
-fn results(summaries: &[ScenarioSummary]) -> CommandResults<'_> {
-    CommandResults { summaries, interrupted: true, error: Some(HOSTILE), doubts: &[] }
+fn summary_of(summaries: &[ScenarioSummary], version: &str, max_bytes: usize) -> String {
+    summary(&results(summaries), None, None, version, max_bytes)
 }
 
 /// Checks that no line is a command for GitHub's runner, and that all HTML tags outside of code blocks are our own.
@@ -32,7 +32,7 @@ fn assert_inert(text: &str) {
 #[test]
 fn a_summary_contains_no_markup_from_scenarios() {
     let summaries = test_data::summaries();
-    let text = summary(&results(&summaries), None, HOSTILE, MAX_SUMMARY_BYTES);
+    let text = summary_of(&summaries, HOSTILE, MAX_SUMMARY_BYTES);
     assert_inert(&text);
     assert_inert(&audit_summary(&test_data::audit(), MAX_SUMMARY_BYTES));
     for expected in ["| crash | 60 | 40 | 20 |", "interregnum replay it --seed 0x2\n", "20 seeds"] {
@@ -52,7 +52,7 @@ fn a_planted_bug_that_was_found_is_caught() {
         test_data::planted_bug(&[Observed::Violated]),
         test_data::summary("sound", 1, &[test_data::outcome(0, Observed::Held, 0)]),
     ];
-    let text = summary(&results(&summaries), None, "1.0.0", MAX_SUMMARY_BYTES);
+    let text = summary_of(&summaries, "1.0.0", MAX_SUMMARY_BYTES);
     for expected in [
         "2 scenarios: 1 passed, 1 caught; 2 runs",
         "✅ 1 of 1 planted bugs caught in 1 scenario",
@@ -61,7 +61,7 @@ fn a_planted_bug_that_was_found_is_caught() {
     ] {
         assert!(text.contains(expected), "{expected}: {text}");
     }
-    let text = summary(&results(&summaries[1..]), None, "1.0.0", MAX_SUMMARY_BYTES);
+    let text = summary_of(&summaries[1..], "1.0.0", MAX_SUMMARY_BYTES);
     assert!(!text.contains("caught"), "{text}");
 }
 
@@ -97,21 +97,17 @@ fn sums_of_large_counts_do_not_overflow() {
             *count = u64::MAX;
         }
     }
+    let undecided = test_data::outcome(0, Observed::Inconclusive("too many events".to_owned()), 0);
+    let kept = test_data::summary("t", 1, &[undecided]).kept;
     for summary in &mut summaries[2..] {
-        summary.kept = summaries_kept();
+        summary.kept = kept.clone();
     }
     let results = results(&summaries);
     assert!(
-        summary(&results, None, "1.0.0", MAX_SUMMARY_BYTES).contains("18,446,744,073,709,551,615")
+        summary_of(&summaries, "1.0.0", MAX_SUMMARY_BYTES).contains("18,446,744,073,709,551,615")
     );
     assert!(!annotations(&results).is_empty());
     assert!(!crate::documents::of_run(&results, None, "1.0.0").unwrap().is_empty());
-}
-
-/// Returns an inconclusive run with its reasons.
-fn summaries_kept() -> Vec<crate::KeptRun> {
-    let undecided = test_data::outcome(0, Observed::Inconclusive("too many events".to_owned()), 0);
-    test_data::summary("t", 1, &[undecided]).kept
 }
 
 /// An audit that ended with an error did not pass, whatever its rows say.
@@ -141,12 +137,12 @@ fn a_summary_that_is_too_large_is_cut_between_sections_and_says_so() {
     let many: Vec<_> = (0..20).map(|_| test_data::summary(&"x<".repeat(500), 3, &runs)).collect();
     let most_room = MAX_SUMMARY_BYTES / 10;
     for room in [most_room, 1_000] {
-        let text = summary(&results(&many), None, "1.0.0", room);
+        let text = summary_of(&many, "1.0.0", room);
         assert!(text.len() <= room, "{}", text.len());
         assert!(text.contains("did not fit"), "{text}");
         assert_inert(&text);
     }
-    let text = summary(&results(&many), None, "1.0.0", most_room);
+    let text = summary_of(&many, "1.0.0", most_room);
     assert!(text.contains("### ❌ failed") && text.len() > most_room / 2, "{}", text.len());
 }
 

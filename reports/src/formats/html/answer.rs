@@ -1,7 +1,7 @@
 //! Opens the report of a scenario with its answer: the violation, the broken limit, or the main measures.
 
+use super::run;
 use super::table::with_code;
-use super::{ShownRun, run};
 use crate::explanation::Explanation;
 use crate::tables::reasons;
 use crate::{KeptRun, ScenarioSummary};
@@ -14,7 +14,7 @@ const MAX_MEASURES: usize = 3;
 /// `first` is the run that the page shows first.
 pub(super) fn answer(summary: &ScenarioSummary, first: Option<&KeptRun>) -> Html {
     if let Some(run) = first.filter(|run| run.outcome.violation.is_some()) {
-        let stored = ShownRun::in_summary(run, summary).explanation.cloned();
+        let stored = summary.explanation(run).cloned();
         let explanation = stored.unwrap_or_else(|| Explanation::of_recording(run));
         return html! {
             (run::sentence(run, &explanation))

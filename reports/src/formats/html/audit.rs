@@ -4,8 +4,7 @@ use super::{KeptRun, ReportFile, bug_file_name, footer, html_page, run, table, t
 use crate::FaultSum;
 use crate::audit::{AuditResults, AuditedBug};
 use crate::formatting::format_count;
-use crate::tables::reasons;
-use crate::tables::{self, Text};
+use crate::tables::{self, Text, reasons};
 use maud::{Html, html};
 use std::cmp::Reverse;
 

@@ -90,7 +90,6 @@ impl<'r> ShownRun<'r> {
         }
     }
 
-    /// Returns the reduced run if there is one, and otherwise the run itself.
     pub(crate) fn explained(self) -> &'r KeptRun {
         self.explanation.map_or(self.run, |explanation| explanation.explained(self.run))
     }
@@ -111,7 +110,6 @@ pub(crate) fn bug_file_name(id: &str, suffix: &str) -> String {
     plain_name(id) + suffix
 }
 
-/// Returns a complete page with this title and body.
 pub(crate) fn html_page(title: &str, body: &Html) -> String {
     let policy =
         format!("default-src 'none'; style-src 'unsafe-inline'; script-src '{SCRIPT_DIGEST}'");
@@ -205,7 +203,6 @@ impl<'v> PageBudget<'v> {
         }
     }
 
-    /// Creates a separate page for a run and returns its address.
     fn add_run_page(&mut self, name: &str, case: &ScenarioInfo, run: ShownRun<'_>) -> String {
         let path = format!("runs/{name}.html");
         let traces = format!("../traces/{name}");

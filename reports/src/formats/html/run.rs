@@ -12,8 +12,7 @@ use crate::formatting::{
 use crate::story::Story;
 use crate::story::node_names::fold_runs_of_nodes;
 use crate::story::words::{end_ns, time};
-use crate::tables::reasons;
-use crate::tables::{Text, Tone};
+use crate::tables::{Text, Tone, reasons};
 use crate::{KeptRun, ScenarioInfo};
 use interregnum_core::NodeId;
 use interregnum_sim::check::Highlight;
@@ -251,7 +250,6 @@ fn run_badge(run: &KeptRun, scenario: Option<&ScenarioInfo>) -> Html {
     })
 }
 
-/// Shows a command line that can be copied.
 fn command(heading: &str, line: &str) -> Html {
     html! {
         details.again {

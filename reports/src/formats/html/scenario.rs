@@ -3,9 +3,7 @@
 use super::{PageBudget, ShownRun, answer, distributions, run, sweep, table};
 use crate::formatting::{format_count, format_number};
 use crate::results::summary::Conditions;
-use crate::tables::Layer;
-use crate::tables::Length;
-use crate::tables::{self, Section, Text};
+use crate::tables::{self, Layer, Length, Section, Text};
 use crate::{KeptRun, ScenarioSummary};
 use interregnum_sim::outcome::verdict::Verdict;
 use maud::{Html, html};

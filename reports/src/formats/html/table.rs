@@ -39,7 +39,6 @@ pub(crate) fn plain(columns: &[impl AsRef<str>], rows: &[Vec<String>]) -> Html {
     } } }
 }
 
-/// Shows a section behind its title.
 pub(super) fn folded_section(whole: &Section) -> Html {
     html! {
         @if !whole.is_empty() {

@@ -1,6 +1,6 @@
 use super::*;
 use crate::json::CommandResults;
-use crate::{RunRecord, ScenarioInfo, test_data};
+use crate::{RunRecord, ScenarioInfo, github, test_data};
 use interregnum_core::Fingerprint;
 use interregnum_sim::campaign::Seeds;
 use interregnum_sim::check::{
@@ -129,12 +129,7 @@ fn page_of(runs: u64, highlights: u64) -> String {
         summary.add_run(&record);
     }
     let summaries = [summary];
-    let results = CommandResults {
-        summaries: &summaries,
-        interrupted: true,
-        error: Some(HOSTILE),
-        doubts: &[],
-    };
+    let results = CommandResults { error: Some(HOSTILE), ..test_data::results(&summaries) };
     of_run(&results, None, None, HOSTILE).pop().unwrap().text
 }
 
@@ -330,7 +325,7 @@ fn verdict_texts(results: &CommandResults<'_>) -> [String; 3] {
         let (_, rest) = page.split_once(&format!("<{tag}>")).unwrap();
         rest.split_once(&format!("</{tag}>")).unwrap().0.to_owned()
     };
-    let summary = crate::github::summary(results, None, "1.0.0", crate::github::MAX_SUMMARY_BYTES);
+    let summary = github::summary(results, None, None, "1.0.0", github::MAX_SUMMARY_BYTES);
     [content_of("title"), content_of("h1"), summary.lines().next().unwrap().to_owned()]
 }
 

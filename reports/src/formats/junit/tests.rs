@@ -24,9 +24,7 @@ fn case_results<'d>(document: &'d Document<'d>, suite: usize) -> Vec<(&'d str, &
 #[test]
 fn hostile_text_does_not_break_the_document() {
     let summaries = test_data::summaries();
-    let error = Some(test_data::HOSTILE);
-    let results = CommandResults { summaries: &summaries, interrupted: true, error, doubts: &[] };
-    let text = of_run(&results, "1.0.0").unwrap();
+    let text = of_run(&test_data::results(&summaries), "1.0.0").unwrap();
     let document = Document::parse(&text).unwrap();
     assert_eq!(
         case_results(&document, 0),

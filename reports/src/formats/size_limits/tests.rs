@@ -19,12 +19,8 @@ fn run_with_lines(lines: u64, process: impl Fn(u64) -> String) -> KeptRun {
         ..test_data::line(number, number.checked_sub(1))
     };
     let lines: Vec<_> = (0..lines).map(line).collect();
-    run.recording = Some(FailureRecording {
-        total: lines.len() as u64,
-        lines,
-        neighbour: None,
-        interrupted: false,
-    });
+    let total = lines.len() as u64;
+    run.recording = Some(FailureRecording { total, lines, neighbour: None, interrupted: false });
     run
 }
 

@@ -43,7 +43,7 @@ pub(super) fn distributions(style: TerminalStyle, summary: &ScenarioSummary) -> 
         let is_first = text.is_empty();
         text += &style.wrapped("  ", 4, &line).replace(GLUE, " ");
         if is_first && distribution.values.len() > 1 {
-            text += &histogram(distribution, MAX_BARS);
+            text += &histogram(distribution);
             text.push('\n');
         }
     }
@@ -74,8 +74,8 @@ fn in_rows(style: TerminalStyle, sentences: &[String]) -> String {
     rows.iter().map(|row| style.wrapped("  ", 4, row)).collect()
 }
 
-fn histogram(distribution: &Distribution, max_bars: u64) -> String {
-    let (width, bars) = distribution.histogram(max_bars);
+fn histogram(distribution: &Distribution) -> String {
+    let (width, bars) = distribution.histogram(MAX_BARS);
     let highest = bars.iter().map(|(_, count)| *count).max().unwrap_or(0).max(1);
     let labels =
         Vec::from_iter(bars.iter().map(|(from, _)| distribution.format_range(*from, width)));

@@ -9,8 +9,7 @@ use crate::formatting::{
 };
 use crate::story::node_names::node_in;
 use crate::story::values::tokens;
-use crate::tables::Length;
-use crate::tables::reasons;
+use crate::tables::{Length, reasons};
 use crate::{KeptRun, ScenarioSummary};
 use interregnum_core::NodeId;
 use interregnum_sim::outcome::Observed;

@@ -23,7 +23,7 @@ pub use failure::{
     detailed_explanation, explained_failure, explanation, failure, hint_at_details, short_failure,
 };
 #[cfg(feature = "command")]
-pub use overview::{Verbosity, campaign, changes_since, fuzz, overview, overview_parts};
+pub use overview::{Verbosity, campaign, changes_since, overview_parts};
 #[cfg(feature = "command")]
 pub use run::{brief_summary, short_summary, summary, summary_among_others, whole_story};
 #[cfg(feature = "command")]
@@ -99,7 +99,6 @@ impl TerminalStyle {
         self.bold(self.signed(&Text::verdict(verdict)))
     }
 
-    /// Formats a text in the colour of its verdict.
     pub(crate) fn verdict_color(self, verdict: Verdict, text: impl Display) -> String {
         self.toned(Tone::of(verdict), text)
     }

@@ -25,18 +25,8 @@ pub enum Verbosity {
     Verbose,
 }
 
-/// Prints a summary of several scenarios: a line for each system, and one for all planted bugs. The last line is the
-/// total.
-#[must_use]
-pub fn overview(
-    style: TerminalStyle,
-    summaries: &[ScenarioSummary],
-    verdict: Option<Verdict>,
-) -> String {
-    overview_parts(style, summaries, verdict, Verbosity::Normal).concat()
-}
-
-/// Like [`overview`], but returns the tables and the last line separately.
+/// Prints a summary of several scenarios. The first text has a line for each system, and one for all planted bugs. The second
+/// is the total.
 #[must_use]
 pub fn overview_parts(
     style: TerminalStyle,
@@ -63,14 +53,7 @@ pub fn changes_since(
 }
 
 /// Prints a summary of a campaign, and each finding with the command line that repeats it. `out` is the campaign's
-/// folder.
-#[must_use]
-pub fn fuzz(style: TerminalStyle, results: &CampaignResults, out: &Path, quiet: bool) -> String {
-    let verbosity = if quiet { Verbosity::Quiet } else { Verbosity::Normal };
-    campaign(style, results, &Course::default(), out, verbosity)
-}
-
-/// Like [`fuzz`], with the course of the campaign. The last line is the verdict.
+/// folder. The last line is the verdict.
 #[must_use]
 pub fn campaign(
     style: TerminalStyle,

@@ -10,9 +10,8 @@ use crate::explanation::{Explanation, NodeNames};
 use crate::formatting::{format_count, format_number, format_time};
 use crate::story::node_names::fold_runs_of_nodes;
 use crate::story::words::totals;
-use crate::tables::Length;
 use crate::tables::overview::describe_held;
-use crate::tables::{self, Text, Tone};
+use crate::tables::{self, Length, Text, Tone};
 use crate::{KeptRun, ScenarioSummary};
 use interregnum_sim::check::Finding;
 use interregnum_sim::cluster::event::EventKind;
@@ -165,16 +164,9 @@ fn ending(style: TerminalStyle, summary: &ScenarioSummary, length: Length) -> St
     style.wrapped("", 2, &format!("{verdict}  {held} in {runs}{}", summary.outage_remark()))
 }
 
-/// Prints one line for a scenario that passed, and [`brief_summary`] for any other.
+/// Prints one line for a scenario that passed.
 #[must_use]
-pub fn short_summary(style: TerminalStyle, summary: &ScenarioSummary, quiet: bool) -> String {
-    if summary.verdict() != Some(Verdict::Passed) {
-        let path = style.dim(style.printable(&summary.case.path));
-        return format!("{path}\n{}", brief_summary(style, summary));
-    }
-    if quiet {
-        return String::new();
-    }
+pub fn short_summary(style: TerminalStyle, summary: &ScenarioSummary) -> String {
     let findings = summary.properties.iter().map(|sum| sum.total.verdict);
     let note = match findings.filter(|finding| *finding == Finding::NotExercised).count() {
         0 => String::new(),
@@ -359,7 +351,7 @@ fn failures(style: TerminalStyle, summary: &ScenarioSummary, length: Length) -> 
 
 #[cfg(test)]
 mod tests {
-    use crate::terminal::{TerminalStyle, overview, short_summary, summary};
+    use crate::terminal::{TerminalStyle, Verbosity, overview_parts, short_summary, summary};
     use crate::test_data::{self, planted_bug};
     use interregnum_sim::outcome::verdict::Verdict;
     use interregnum_sim::outcome::{ListedFault, Observed};
@@ -389,7 +381,7 @@ mod tests {
         let full = summary(TerminalStyle::PLAIN, &caught);
         assert!(full.starts_with("✔ caught  planted\n"), "{full}");
         assert!(full.contains("Seeds: 1 caught, 1 without the expected failure"), "{full}");
-        let short = short_summary(TerminalStyle::PLAIN, &caught, false);
+        let short = short_summary(TerminalStyle::PLAIN, &caught);
         assert_eq!(short, "✔ caught  planted.json  2 runs\n");
         let missed = summary(TerminalStyle::PLAIN, &planted_bug(&[Observed::Held]));
         assert!(missed.starts_with("✘ failed  planted\n"), "{missed}");
@@ -419,7 +411,9 @@ mod tests {
             planted("b/three", Observed::Held),
             passed("b"),
         ];
-        let text = overview(TerminalStyle::PLAIN.unwrapped(), &summaries, Some(Verdict::Failed));
+        let style = TerminalStyle::PLAIN.unwrapped();
+        let text =
+            overview_parts(style, &summaries, Some(Verdict::Failed), Verbosity::Normal).concat();
         let lines: Vec<_> = text
             .lines()
             .map(|line| line.split_whitespace().collect::<Vec<_>>().join(" "))

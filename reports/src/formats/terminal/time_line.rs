@@ -5,7 +5,7 @@ use super::story::GLUE;
 use crate::explanation::NodeNames;
 use crate::formatting::{abridged, format_time};
 use crate::story::Story;
-use crate::story::scene::{Condition, NodeStates, is_held_at, moved_first};
+use crate::story::scene::{Condition, NodeStates, is_held_at, moved_first, periods};
 use interregnum_core::NodeId;
 use interregnum_sim::check::RoleLane;
 use interregnum_sim::outcome::Outcome;
@@ -188,24 +188,15 @@ fn side_of(node: u8, cut: &[(u8, u8)]) -> Option<char> {
     Some(if has_side && reaches(node) { LARGER_SIDE } else { SMALLER_SIDE })
 }
 
-/// Returns each change with the columns for which it lasts.
-fn spread<T>(axis: Axis, changes: &[(u64, T)]) -> Vec<(Range<usize>, &T)> {
-    let mut spread = Vec::new();
-    for (index, (from_ns, value)) in changes.iter().enumerate() {
-        let to_ns = changes.get(index + 1).map_or(u64::MAX, |(next_ns, _)| *next_ns);
-        spread.push((axis.columns(*from_ns, to_ns), value));
-    }
-    spread
-}
-
 fn node_row(axis: Axis, story: &Story, history: &NodeStates) -> Vec<char> {
     let mut cells = vec![RUNS; axis.count];
-    for (columns, cut) in spread(axis, &story.links) {
+    for (from_ns, to_ns, cut) in periods(&story.links) {
         if let Some(sign) = side_of(history.node, cut) {
-            cells[columns].fill(sign);
+            cells[axis.columns(from_ns, to_ns)].fill(sign);
         }
     }
-    for (columns, condition) in spread(axis, &history.conditions) {
+    for (from_ns, to_ns, condition) in periods(&history.conditions) {
+        let columns = axis.columns(from_ns, to_ns);
         match condition {
             Condition::Runs => {}
             Condition::PartlyStopped => cells[columns].fill(PARTLY_STOPPED),

@@ -21,7 +21,6 @@ const MAX_REPEATED_EVENTS: u64 = 2_000_000;
 impl ScenarioSummary {
     /// Takes the names of the system's nodes, and the properties of its lower layers.
     #[must_use]
-    #[doc(hidden)]
     pub fn of_system(self, system: &dyn AnySystem) -> Self {
         let lower = system.lower_properties().into_iter().map(|property| property.id.to_owned());
         let node_names = NodeNames::of(system.description().node_kinds);
@@ -29,7 +28,6 @@ impl ScenarioSummary {
     }
 
     /// Adds the measures of a run. The runs in which an expected failure is missing are no fair sample.
-    #[doc(hidden)]
     pub fn add_measures(&mut self, outcome: &Outcome) {
         if let Some(sample) = Sample::of(outcome).filter(|_| !self.expects_failure()) {
             self.distributions.add(&sample);
@@ -38,7 +36,6 @@ impl ScenarioSummary {
 
     /// Returns the seed with the worst value of a broken limit, or else of the first measure, if there are several seeds.
     #[must_use]
-    #[doc(hidden)]
     pub fn worst_seed(&self) -> Option<u64> {
         let headline = self.distributions.headlines().into_iter().find(|it| !it.is_always_zero());
         let first = self.broken_limits().first().map(|(broken, _)| *broken).or(headline)?;
@@ -47,7 +44,6 @@ impl ScenarioSummary {
 
     /// Returns true if a run has failed because a measure was beyond its limit.
     #[must_use]
-    #[doc(hidden)]
     pub fn has_broken_limit(&self) -> bool {
         !self.broken_limits().is_empty()
     }
@@ -75,7 +71,6 @@ impl ScenarioSummary {
     }
 
     /// Keeps the run of [`Self::worst_seed`], and tells its story.
-    #[doc(hidden)]
     pub fn add_worst_run(&mut self, mut run: KeptRun, chronicle: &Chronicle) {
         let broken = self.measure_broken_by(&run);
         self.story = Some(Story::of(&run.outcome, chronicle, &self.node_names, broken));
@@ -84,7 +79,6 @@ impl ScenarioSummary {
     }
 
     /// Tells the story of the only run. That of a violation is part of its explanation.
-    #[doc(hidden)]
     pub fn tell_story(&mut self, chronicle: &Chronicle) {
         if let Some(run) = self.only_run()
             && run.outcome.violation.is_none()
@@ -97,7 +91,6 @@ impl ScenarioSummary {
 
     /// Adds to the story what needs a further run: where the processes stand during a wait that has broken a limit, and for a
     /// page also their states at each moment. `trace` repeats the run of an outcome.
-    #[doc(hidden)]
     pub fn complete_story(
         &mut self,
         has_page: bool,

@@ -5,7 +5,6 @@ use interregnum_sim::check::Finding;
 use interregnum_sim::outcome::PropertyOutcome;
 use std::collections::BTreeMap;
 
-/// Combines the properties of several scenarios of one system.
 pub(crate) fn combine_properties<'s>(
     properties: impl Iterator<Item = &'s PropertySum>,
 ) -> Vec<PropertySum> {
@@ -16,7 +15,6 @@ pub(crate) fn combine_properties<'s>(
     sums
 }
 
-/// Adds the counts of other runs.
 pub(super) fn add_counts(counts: &mut BTreeMap<String, u64>, others: &BTreeMap<String, u64>) {
     for (name, other) in others {
         let Some(count) = counts.get_mut(name) else {

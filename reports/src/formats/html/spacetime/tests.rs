@@ -99,17 +99,10 @@ fn two_runs_are_compared_line_by_line() {
     let mut later = same.clone();
     later.line = 2;
     later.at_ns = 999;
-    let neighbour = NeighbourRun {
-        what: "without the planted bug".to_owned(),
-        seed: 3,
-        fingerprint: "f".to_owned(),
-        differs_at: 1,
-        alike: false,
-        here: vec![line(0, "n0", "booted", None), line(1, "n1", "sent", None), later],
-        there: vec![line(0, "n0", "booted", None), same],
-        meanwhile: Vec::new(),
-    };
-    let mut recording = FailureRecording { neighbour: Some(neighbour), ..recording(Vec::new()) };
+    let mut recording = neighbour_of(vec![line(0, "n0", "booted", None), same]);
+    let neighbour = recording.neighbour.as_mut().unwrap();
+    neighbour.differs_at = 1;
+    neighbour.here = vec![line(0, "n0", "booted", None), line(1, "n1", "sent", None), later];
     recording.total = 100;
     let page = neighbour::section(&recording).into_string();
     assert!(page.contains("Both runs continue") && !page.contains("failed"), "{page}");

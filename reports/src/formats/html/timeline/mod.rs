@@ -76,7 +76,6 @@ impl Shown<'_> {
     }
 }
 
-/// Shows a table that the system has filled.
 fn system_table(table: &ReportTable) -> Html {
     html! {
         h4 { (table.title) }

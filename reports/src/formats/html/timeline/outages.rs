@@ -48,7 +48,6 @@ impl Shown<'_> {
     }
 }
 
-/// Lists the outages in a table.
 pub(super) fn outages_table(latency: &Latency) -> Html {
     let outages = listed_outages(latency);
     let row = |it: &Outage| [it.at_ns, it.until_ns(), it.lasted_ns].map(format_time).to_vec();

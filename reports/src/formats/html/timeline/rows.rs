@@ -5,7 +5,7 @@ use crate::formats::bars::chart::{BAD, DOWN, FAULT, GOOD, PAUSE};
 use crate::formats::bars::figure::{Figure, Paint, Span};
 use crate::formatting::abridged;
 use crate::story::MomentKind;
-use crate::story::scene::{Condition, NodeStates};
+use crate::story::scene::{Condition, NodeStates, periods};
 use crate::story::words::calm_began_ns;
 use plotters::style::Color;
 
@@ -95,10 +95,4 @@ impl<'r> Shown<'r> {
         }
         spans
     }
-}
-
-/// Returns each change with the time from which, and until which, it lasts.
-fn periods<T>(changes: &[(u64, T)]) -> impl Iterator<Item = (u64, u64, &T)> {
-    let ends = changes.iter().skip(1).map(|(at_ns, _)| *at_ns).chain([u64::MAX]);
-    changes.iter().zip(ends).map(|((from_ns, value), to_ns)| (*from_ns, to_ns, value))
 }

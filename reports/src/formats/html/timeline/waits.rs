@@ -3,8 +3,7 @@
 use crate::formats::bars::chart::{GOOD, RULE};
 use crate::formats::bars::figure::{Figure, Paint, Values, powers_of_ten};
 use crate::formatting::{format_count, format_number, format_time};
-use interregnum_sim::outcome::Outcome;
-use interregnum_sim::outcome::RowSubject;
+use interregnum_sim::outcome::{Outcome, RowSubject};
 use interregnum_sim::run::latency::LatencyBucket;
 use maud::{Html, html};
 

@@ -7,7 +7,7 @@ use super::Shown;
 use super::rows::{BAND_HEIGHT, MAX_LABEL_ROWS, MAX_LABELS};
 use crate::formats::bars::chart::{DOWN, FAULT, PAUSE, RULE};
 use crate::formats::bars::figure::{Figure, Paint, Span};
-use crate::formats::highlight_bars::{Bar, BarChart};
+use crate::formats::highlight_bars::{Bar, bars_of};
 use interregnum_core::NodeId;
 use interregnum_sim::check::HighlightKind;
 use interregnum_sim::outcome::{RowSubject as Row, TimeLineRow};
@@ -27,7 +27,7 @@ struct Period {
 
 impl<'r> Shown<'r> {
     pub(super) fn add_rows_without_story(&self, figure: &mut Figure<'r>) {
-        let bars = BarChart::of(self.outcome, self.end_ns()).map_or(Vec::new(), |chart| chart.bars);
+        let bars = bars_of(self.outcome, self.end_ns());
         let mut rows = self.periods_in_time_line();
         let has_all_highlights = rows.is_empty();
         if has_all_highlights {
