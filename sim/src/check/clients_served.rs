@@ -1,13 +1,11 @@
 //! The ready-made liveness check: clients are served after the faults.
 
-use super::promise::Excuses;
-use super::promise::{Core, Demand, Lapse, Promise};
+use super::promise::{Core, Demand, Excuses, Lapse, Promise};
 use super::{Check, CopyableCheck, Property, PropertyCounts, Report, View};
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Client, Event, EventKind, EventKinds};
 use interregnum_core::{CallId, FingerprintHasher, Machine, Span, StableHash};
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
 /// The liveness check of every system that serves clients. At least one call made in the calm phase, the time after the
 /// faults, must be answered within the bound, which counts from the beginning of this phase. A refusal or a redirect
@@ -165,12 +163,6 @@ fn describe(lapse: &Lapse, subject: &str) -> String {
         "that is the limit".to_owned()
     };
     format!("{subject} answered for {waited} after the faults; {limit}")
-}
-
-impl<M: Machine> fmt::Debug for ClientsServed<M> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("ClientsServed").field("promise", &self.promise).finish_non_exhaustive()
-    }
 }
 
 impl<M: Machine> Clone for ClientsServed<M> {

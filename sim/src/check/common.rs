@@ -62,14 +62,8 @@ pub const SYSTEM_CALLS: &str = "system_calls";
 /// The count of the healed real programs that were not ready after the faults.
 pub const PROGRAMS_NOT_READY: &str = "programs_not_ready";
 
-/// Returns all common properties.
-#[must_use]
-pub(crate) fn common_properties() -> [Property; 3] {
-    [PANIC, REPEATABLE, SCRIPT]
-}
-
 /// Returns true if this is the id of a common property.
 #[must_use]
 pub fn is_common_property(id: &str) -> bool {
-    common_properties().iter().any(|property| property.id == id)
+    [PANIC, REPEATABLE, SCRIPT].iter().any(|property| property.id == id)
 }

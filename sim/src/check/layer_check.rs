@@ -231,15 +231,13 @@ impl<U: Layered<L>, L: Machine, C: Check<L> + ?Sized> Check<U> for LayerCheck<U,
         // A search does not report lanes.
         let Self { check, excluded_properties, check_interest, interest, translate, .. } = *self;
         let check = check.branching()?;
-        let leader_lane = None;
-        type Copied<U, L> = LayerCheck<U, L, dyn CopyableCheck<L>>;
-        Some(Box::new(Copied {
+        Some(Box::new(LayerCheck {
             check,
             excluded_properties,
             check_interest,
             interest,
             translate,
-            leader_lane,
+            leader_lane: None,
         }))
     }
 }

@@ -158,10 +158,10 @@ impl<S: Sequential> Linearizability<S> {
             return Ok(());
         }
         if let Some(max_count) = self.max_abandoned
-            && let Some(key) = self.checker.changed_key(&previous.op)
+            && !self.checker.spec().only_reads(&previous.op)
         {
             let abandoned = &mut self.abandoned[usize::from(previous.was_given_up)];
-            abandoned.push_back((key, operation_id));
+            abandoned.push_back((self.checker.spec().key(&previous.op), operation_id));
             if abandoned.len() > max_count
                 && let Some((key, oldest)) = abandoned.pop_front()
             {
@@ -197,19 +197,16 @@ impl<S: Sequential> Linearizability<S> {
             previous.map_or_else(Vec::new, |previous| std::mem::take(&mut previous.attempts));
         attempts.clear();
         attempts.push(id);
-        let first_call = id;
-        let has_more_attempts = false;
-        let answer = None;
         let next = LatestOperation {
             op,
             request,
             repeats,
-            first_call,
+            first_call: id,
             attempts,
-            has_more_attempts,
+            has_more_attempts: false,
             was_given_up: false,
             operation_id,
-            answer,
+            answer: None,
         };
         let previous = self.latest.insert(client, next);
         let judged = previous.map_or(Ok(()), |previous| self.abandon(now, &previous));
@@ -280,14 +277,8 @@ impl<S: Sequential> Linearizability<S> {
     }
 
     fn record_judgement(&mut self, judged: Judgement<S>) -> Option<Failure> {
-        self.counts.undecided = self.checker.overload();
-        let violation = judged.err()?;
-        Some(failure_of(
-            &mut self.counts,
-            *violation,
-            self.checker.spec(),
-            [EventKind::Asked, EventKind::Answered],
-        ))
+        let kinds = [EventKind::Asked, EventKind::Answered];
+        count_judgement(&mut self.counts, &self.checker, judged, kinds)
     }
 }
 
@@ -301,9 +292,19 @@ pub fn without_expected_results(description: &str) -> &str {
     start.and_then(|start| start.rsplit_once(BEFORE_EXPECTED)).map_or(description, |(what, _)| what)
 }
 
-/// Counts a violation, and converts it into a failure. The clients' calls and answers are its evidence. `kinds` are
-/// those of the events with which an operation begins and ends.
-pub(super) fn failure_of<S: Sequential>(
+/// Updates the counts after a judgement, and converts a violation into a failure. The clients' calls and answers are its
+/// evidence. `kinds` are those of the events with which an operation begins and ends.
+pub(super) fn count_judgement<S: Sequential>(
+    counts: &mut PropertyCounts,
+    checker: &Checker<S>,
+    judged: Judgement<S>,
+    kinds: [EventKind; 2],
+) -> Option<Failure> {
+    counts.undecided = checker.overload();
+    Some(failure_of(counts, *judged.err()?, checker.spec(), kinds))
+}
+
+fn failure_of<S: Sequential>(
     counts: &mut PropertyCounts,
     violation: HistoryViolation<S>,
     spec: &S,

@@ -7,7 +7,6 @@
 use crate::check::{Check, CopyableCheck, PropertyCounts, Report, View};
 use crate::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_core::{FingerprintHasher, Machine, StableHash};
-use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -273,12 +272,6 @@ impl<M: Machine> DeviationCounter<M> {
     #[must_use]
     pub const fn new(find_counter: FindCounter<M>) -> Self {
         Self { find_counter, counters: Vec::new() }
-    }
-}
-
-impl<M: Machine> fmt::Debug for DeviationCounter<M> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("DeviationCounter").field(&self.counters).finish()
     }
 }
 

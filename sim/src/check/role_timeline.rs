@@ -6,7 +6,6 @@ use super::{Check, CopyableCheck, PropertyCounts, Report, RoleLane, View};
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_core::{FingerprintHasher, Machine, ProcessId, StableHash};
-use std::fmt::{self, Debug};
 use std::marker::PhantomData;
 
 /// Follows which process has a role.
@@ -76,12 +75,6 @@ impl<M, F: Clone> Clone for RoleTimeline<M, F> {
             holders: self.holders.clone(),
             unseen_step: self.unseen_step,
         }
-    }
-}
-
-impl<M, F> Debug for RoleTimeline<M, F> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("RoleTimeline").field("lane", &self.lane).finish_non_exhaustive()
     }
 }
 

@@ -44,11 +44,6 @@ pub trait CheckRule<M: Machine>: Send + Sized + 'static {
     /// Processes one event.
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, judge: &mut Judge);
 
-    /// Returns the kinds of events that the rule needs only with its present settings.
-    fn further_events(&self) -> EventKinds {
-        EventKinds::default()
-    }
-
     /// Returns the longest time allowed for each liveness property, for reports. The rule must enforce it itself, and
     /// is not [`settled`](Self::settled) while it waits.
     fn bounds(&self) -> Vec<(Property, Span)> {
@@ -134,7 +129,7 @@ impl<M: Machine, R: CheckRule<M>> RuleCheck<M, R> {
 
 impl<M: Machine, R: CheckRule<M>> Check<M> for RuleCheck<M, R> {
     fn interest(&self) -> EventKinds {
-        R::EVENTS.union(self.rule.further_events())
+        R::EVENTS
     }
 
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {

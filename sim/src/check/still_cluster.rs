@@ -6,7 +6,6 @@ use crate::cluster::{Cluster, Deployment};
 use interregnum_core::{LocalTime, Machine, NodeId, Span};
 
 /// A cluster in which nothing happens by itself. A test decides which events a check sees, and when.
-#[derive(Debug)]
 pub struct StillCluster<M: Machine> {
     cluster: Cluster<M>,
     /// True time. Only the test advances it.

@@ -6,7 +6,7 @@
 //! that process answers, gives up or stops. It cannot take effect after that.
 
 use super::linear::{Checker, CheckerBudget, CopyableObject, Judgement, OperationId, Sequential};
-use super::linearizability::failure_of;
+use super::linearizability::count_judgement;
 use super::{
     CallOutcome, Check, CopyableCheck, Failure, OperationDecoder, Property, PropertyCounts, Report,
     View,
@@ -69,14 +69,8 @@ impl<S: Sequential> StrictLinearizability<S> {
     }
 
     fn record_judgement(&mut self, judged: Judgement<S>) -> Option<Failure> {
-        self.counts.undecided = self.checker.overload();
-        let violation = judged.err()?;
-        Some(failure_of(
-            &mut self.counts,
-            *violation,
-            self.checker.spec(),
-            [EventKind::Called, EventKind::Replied],
-        ))
+        let kinds = [EventKind::Called, EventKind::Replied];
+        count_judgement(&mut self.counts, &self.checker, judged, kinds)
     }
 }
 

@@ -26,6 +26,6 @@ impl SufficientSets {
     /// Any majority of the first `nodes` nodes.
     #[must_use]
     pub fn majority(nodes: u8) -> Self {
-        Self { among: NodeSet::first(nodes), at_least: u32::from(nodes) / 2 + 1, hub: false }
+        Self::majority_of(NodeSet::first(nodes), nodes)
     }
 }

@@ -38,7 +38,6 @@ impl PropertyTime {
     }
 }
 
-// This leaves out the cluster. Otherwise each system would compile code that prints a whole cluster.
 impl<M: Machine> Debug for View<'_, M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("View").field("now", &self.now).finish_non_exhaustive()
@@ -418,7 +417,6 @@ impl<U: Layered<L>, L: Machine> ClusterAccess<L> for LayerView<'_, U> {
 
 /// Shows the machines inside the [`AnyMachine`]s of a cluster.
 #[doc(hidden)]
-#[derive(Debug)]
 pub struct TypedCluster<C>(pub C);
 
 impl<C: ErasedCluster> TypedCluster<C> {

@@ -15,7 +15,6 @@ pub(crate) enum ClockFaultEffect {
     Step(i64),
 }
 
-#[derive(Debug)]
 pub(super) struct NodeClocks {
     pub(super) clock: Clock,
     /// The rate without faults, and the current rate.

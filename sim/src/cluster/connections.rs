@@ -20,7 +20,6 @@ pub enum ConnectionNews {
     Restored,
 }
 
-#[derive(Debug)]
 pub(crate) struct Connections<M: Machine> {
     broken: M::Message,
     restored: M::Message,

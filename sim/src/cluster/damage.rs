@@ -220,7 +220,6 @@ impl<M: Machine> Cluster<M> {
             .map_or(SlotContent::Empty, |storage| storage.read(place.slot).0)
     }
 
-    /// Returns true if the node's disk was ever replaced by a blank one.
     pub(crate) fn had_disk_replaced(&self, node: NodeId) -> bool {
         self.nodes.get(node.index()).is_some_and(|node| node.has_replaced_disk)
     }

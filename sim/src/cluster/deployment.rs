@@ -41,7 +41,6 @@ pub struct Deployed<M: Machine> {
 }
 
 /// A new configuration for a process. It takes effect at the first start at or after a given time.
-#[derive(Debug)]
 pub(crate) struct PlannedConfig<M: Machine> {
     pub(crate) process: ProcessId,
     pub(crate) from: TrueTime,

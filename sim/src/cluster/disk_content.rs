@@ -3,10 +3,10 @@
 use super::TraceMark;
 use crate::cluster::rng::{SeededRng, is_within};
 use crate::scenario::Ratio;
-use interregnum_core::{DiskError, DiskPlace, DiskSlot, ProcessId, SlotContent};
+use interregnum_core::{DiskError, DiskPlace, DiskSlot, ProcessId, SlotContent, StableHash};
 use std::ops::Range;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, StableHash)]
 pub(crate) struct StoredRecord<R> {
     /// The place that the process wrote it to. A misdirected write puts it elsewhere.
     pub(crate) home: DiskPlace,
@@ -14,7 +14,7 @@ pub(crate) struct StoredRecord<R> {
 }
 
 /// The content of one slot of a medium. Writing or erasing a damaged slot repairs it.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) enum DurableContent<R> {
     /// A record. If its `home` is another slot, a misdirected write put it here.
     Record(StoredRecord<R>),
@@ -33,7 +33,7 @@ pub(crate) enum SlotDefect {
 
 /// A change that can be read but is not durable yet. A write of several slots consists of one change for each, so that
 /// a power failure can tear it.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct DiskChange<R> {
     pub(crate) by: ProcessId,
     /// The event of the write. Empty for an erasure.
@@ -56,7 +56,7 @@ impl<R> DiskChange<R> {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) enum ChangeKind<R> {
     Write(StoredRecord<R>),
     Erase(Range<DiskSlot>),

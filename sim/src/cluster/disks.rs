@@ -18,7 +18,6 @@ use interregnum_core::{
 use std::collections::BTreeSet;
 
 /// An action that a fault delays at a disk.
-#[derive(Debug)]
 pub(super) struct DelayedAction {
     /// The fault whose end releases the action. `None` for an operation that is only slow and ends by itself.
     fault: Option<u32>,
@@ -39,7 +38,6 @@ pub(crate) enum DelaySelector {
     SlowAction(u32),
 }
 
-/// One life of a process.
 #[derive(Clone, Copy)]
 pub(super) struct ProcessLife {
     pub(super) process_index: usize,

@@ -44,7 +44,6 @@ impl HostBug {
     }
 }
 
-#[derive(Debug)]
 pub(crate) struct PlantedHostBug<M: Machine> {
     bug: HostBug,
     /// Returns the false fact to report instead of a true one. `None` means that no fact is reported.
@@ -72,15 +71,10 @@ impl<M: Machine> Cluster<M> {
         self.planted_bug = id.split_once('/').map(|(_, name)| (name, 0));
     }
 
-    /// Returns the number of times that `has_bug` was true for a machine.
-    fn bug_count(&self) -> u64 {
-        self.planted_bug.map_or(0, |(_, count)| count)
-    }
-
     /// Returns the number of times that the host's bug had an effect, or that a machine has found its bug planted. Returns
     /// `None` if neither applies.
     pub(crate) fn deviation_count(&self) -> Option<u64> {
-        let of_machine = Some(self.bug_count()).filter(|count| *count > 0);
+        let of_machine = self.planted_bug.map(|(_, count)| count).filter(|count| *count > 0);
         self.host_bug.as_ref().map(|planted| planted.deviation_count).or(of_machine)
     }
 

@@ -16,7 +16,6 @@ pub(crate) struct InputCost {
     pub(crate) fault: Option<u32>,
 }
 
-#[derive(Debug)]
 pub(super) struct InputQueues<M: Machine> {
     /// If a node has several costs, the highest one counts.
     costs: Vec<InputCost>,
@@ -25,7 +24,6 @@ pub(super) struct InputQueues<M: Machine> {
     pub(super) is_in_use: bool,
 }
 
-#[derive(Debug)]
 struct InputQueue<M: Machine> {
     /// The node works on the first one.
     inputs: VecDeque<WaitingInput<M>>,
@@ -34,7 +32,6 @@ struct InputQueue<M: Machine> {
     times: WaitTimes,
 }
 
-#[derive(Debug)]
 struct WaitingInput<M: Machine> {
     process_index: usize,
     delivery: Delivery<M>,

@@ -4,7 +4,6 @@ use super::{Cluster, Delivery, Endpoint, Payload, Scheduler, SendOutcome, to_u32
 use crate::cluster::event::{DropCause, Event, MessageId};
 use interregnum_core::{Input, Machine, ProcessId, Span};
 
-#[derive(Debug)]
 pub(crate) struct MessageInFlight<M: Machine> {
     pub(crate) envelope: Envelope,
     pub(crate) message: M::Message,

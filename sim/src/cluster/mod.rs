@@ -122,7 +122,6 @@ pub use uplinks::{QueueLoss, WireSize};
 
 /// An action that has been scheduled and has not happened yet. Messages are stored separately. The scheduler identifies an
 /// action by its key.
-#[derive(Debug)]
 pub(crate) enum PendingAction<M: Machine> {
     /// An input on its way to a process.
     Delivery {
@@ -161,7 +160,6 @@ pub(crate) enum PendingAction<M: Machine> {
 }
 
 /// A sync on a node's own disk, and the process that receives its result in this life.
-#[derive(Debug)]
 pub(crate) struct LocalSync<M: Machine> {
     process_index: usize,
     life: u32,
@@ -171,7 +169,6 @@ pub(crate) struct LocalSync<M: Machine> {
 }
 
 /// An input that is to be handed to a process.
-#[derive(Debug)]
 pub(crate) struct Delivery<M: Machine> {
     input: Input<M>,
     /// The number of the message, if the input is one.
@@ -197,7 +194,6 @@ impl<M: Machine> Delivery<M> {
 }
 
 /// The cluster under test.
-#[derive(Debug)]
 pub struct Cluster<M: Machine> {
     computer_count: u8,
     nodes: Vec<Node<M>>,

@@ -9,7 +9,6 @@ use interregnum_core::{DiskPlace, Machine, ProcessId, Span, Volume};
 use std::collections::BTreeSet;
 
 /// A computer or a shared disk.
-#[derive(Debug)]
 pub(super) struct Node<M: Machine> {
     pub(super) clocks: NodeClocks,
     /// The volumes of the node's disk. A shared disk has one.

@@ -8,7 +8,7 @@
 //! Deliberately absent: nodes with several processes, shared disks and lasting faults. A search does not need lasting
 //! faults, because it can choose each of their effects directly.
 
-use super::disk_content::{ChangeKind, DiskChange, DurableContent, SlotDefect, StoredRecord};
+use super::disk_content::{ChangeKind, DiskChange, DurableContent, SlotDefect};
 use super::host_bug::NO_LIFE;
 use super::storage::{Storage, SyncPoint};
 use super::{Cluster, Delivery, KnownTimer, LocalSync, PendingAction, Scheduler, TraceMark};
@@ -24,7 +24,7 @@ use std::collections::VecDeque;
 pub(crate) const SEARCH_FAULT: u32 = 0;
 
 /// The state of a node that runs one process.
-#[derive(Debug)]
+#[derive(Clone)]
 pub(crate) struct NodeState<M: Machine> {
     pub(crate) machine: Option<Box<M>>,
     life: u32,
@@ -40,7 +40,7 @@ pub(crate) struct NodeState<M: Machine> {
     pub(crate) fingerprint: Fingerprint,
 }
 
-#[derive(Clone, Debug, StableHash)]
+#[derive(Clone, StableHash)]
 pub(crate) struct ArmedTimer<T> {
     timer: T,
     /// The earliest time at which it may fire.
@@ -48,7 +48,6 @@ pub(crate) struct ArmedTimer<T> {
 }
 
 /// Results of a step that the cluster does not store.
-#[derive(Debug)]
 pub(crate) struct StepResults<'a> {
     /// The time of the step.
     pub(crate) now: TrueTime,
@@ -59,7 +58,7 @@ pub(crate) struct StepResults<'a> {
 }
 
 /// A request to a disk that is not complete.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) enum DiskRequest<M: Machine> {
     Sync {
         volume: u8,
@@ -116,17 +115,7 @@ impl<M: Explorable> NodeState<M> {
 
     /// Returns the same state after the node's clock has advanced by `by` and nothing else has happened.
     pub(crate) fn later(&self, by: Span) -> Self {
-        let mut later = Self {
-            machine: self.machine.clone(),
-            life: self.life,
-            clock: self.clock.after(by),
-            remaining_effects: self.remaining_effects.clone(),
-            fired_timer_count: self.fired_timer_count,
-            timers: self.timers.clone(),
-            volumes: self.volumes.clone(),
-            disk_requests: self.disk_requests.clone(),
-            fingerprint: self.fingerprint,
-        };
+        let mut later = Self { clock: self.clock.after(by), ..self.clone() };
         later.update_fingerprint();
         later
     }
@@ -212,7 +201,6 @@ impl<M: Explorable> Cluster<M> {
         }
         // A sync that covers no changes and whose result no process receives has no effect.
         disk_requests.retain(DiskRequest::has_effect);
-        let fingerprint = Fingerprint(0);
         let mut state = NodeState {
             machine,
             life,
@@ -222,7 +210,7 @@ impl<M: Explorable> Cluster<M> {
             timers,
             volumes,
             disk_requests,
-            fingerprint,
+            fingerprint: Fingerprint(0),
         };
         state.update_fingerprint();
         state
@@ -382,13 +370,6 @@ impl<R: StableHash> StableHash for DurableContent<R> {
                 into.add_word(1 + u64::from(*defect == SlotDefect::Damaged))
             }
         }
-    }
-}
-
-impl<R: StableHash> StableHash for StoredRecord<R> {
-    fn fold(&self, into: &mut FingerprintHasher) {
-        self.home.fold(into);
-        self.record.fold(into);
     }
 }
 

@@ -8,11 +8,10 @@ use litemap::LiteMap;
 use std::ops::Range;
 
 /// The old content of the slots that have changed since the fault began. `None` while no such fault is in effect.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct OldContent<R>(Option<LiteMap<DiskSlot, Option<DurableContent<R>>>>);
 
 impl<R: Clone> OldContent<R> {
-    /// Creates an empty value, for a disk without stale reads.
     pub(super) const fn new() -> Self {
         Self(None)
     }

@@ -23,7 +23,6 @@ const RECENT_REQUESTS: usize = 4;
 type Point = (Fingerprint, Option<u64>);
 
 /// The options of a fault with the class `old-replies`.
-#[derive(Debug)]
 pub(crate) struct OldRepliesFault {
     pub(crate) fault: u32,
     pub(crate) receivers: NodeSet,
@@ -37,7 +36,6 @@ pub(crate) struct OldRepliesFault {
     pub(crate) rng: SeededRng,
 }
 
-#[derive(Debug)]
 pub(super) struct OldReplies<M: Machine> {
     options: OldRepliesFault,
     /// By the process that asks, and the one that replies.
@@ -48,7 +46,7 @@ pub(super) struct OldReplies<M: Machine> {
 }
 
 /// The points of recent messages. Most messages go to several nodes or are repeated, and printing one is slow.
-#[derive(Debug, Default)]
+#[derive(Default)]
 struct KnownPoints(BTreeMap<Fingerprint, Vec<Point>>);
 
 impl KnownPoints {
@@ -62,7 +60,7 @@ impl KnownPoints {
     }
 }
 
-#[derive(Debug, Default)]
+#[derive(Default)]
 struct Link {
     /// For each place, the latest number, and the life and time in which it was sent.
     latest: BTreeMap<Fingerprint, (Option<u64>, u32, TrueTime)>,

@@ -71,7 +71,6 @@ pub trait Kernels<Message> {
 }
 
 /// The delivery of an exit notice to a kernel.
-#[derive(Debug)]
 pub(crate) struct KernelStep {
     process_index: usize,
     /// The life that has ended.

@@ -6,7 +6,6 @@ use interregnum_core::{Activity, Effect, Machine, NodeId, ProcessId};
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
-#[derive(Debug)]
 pub(crate) struct Process<M: Machine> {
     pub(crate) id: ProcessId,
     pub(super) config: Arc<M::Config>,
@@ -98,14 +97,12 @@ impl<M: Machine> Process<M> {
 }
 
 /// A timer that a process has used. Its place in the list is reused when it is no longer armed.
-#[derive(Debug)]
 pub(super) struct KnownTimer<T> {
     pub(super) timer: T,
     pub(super) is_armed: bool,
 }
 
 /// An input that waits for a paused process.
-#[derive(Debug)]
 pub(super) enum QueuedInput<M: Machine> {
     Delivery(Delivery<M>),
     /// A timer that was due during the pause. The rest of the interrupted step may still cancel it.

@@ -24,12 +24,6 @@ impl<M: Machine> ProgramOutputs<M> {
     pub(crate) const NONE: Self = Self { record: |_| None, ticket: |_| None, is_line: |_| false };
 }
 
-impl<M: Machine> std::fmt::Debug for ProgramOutputs<M> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("ProgramOutputs")
-    }
-}
-
 impl<M: Machine> Cluster<M> {
     /// Returns false for the names and lengths of files, which a file system protects by its journal, and for other files.
     pub(super) fn may_be_damaged(

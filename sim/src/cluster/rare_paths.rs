@@ -1,5 +1,6 @@
 //! Answers and counts the calls of `rarely` in a run.
 
+use super::grow_to;
 use crate::scenario::RarePaths;
 use interregnum_core::machine::{RarePathDice, RareSites};
 use std::collections::{BTreeMap, BTreeSet};
@@ -62,10 +63,8 @@ impl RarePathLedger {
         if self.is_off() {
             return;
         }
-        if self.call_counts.len() <= process_index {
-            self.call_counts.resize(process_index + 1, 0);
-        }
-        self.call_counts[process_index] = self.call_counts[process_index].wrapping_add(1);
+        let call_count = grow_to(&mut self.call_counts, process_index);
+        *call_count = call_count.wrapping_add(1);
         self.has_taken |= is_taken;
         match self.taken_counts.iter_mut().find(|(known, _)| *known == name) {
             Some((_, count)) => *count += u64::from(is_taken),

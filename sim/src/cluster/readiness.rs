@@ -4,7 +4,6 @@ use super::clock::TrueTime;
 use super::property_time::{ClockReading, PropertyTime};
 use super::{Cluster, Interruption, Miss};
 use interregnum_core::{Machine, NodeId, NodeSet, ProcessId};
-use std::fmt::{self, Debug};
 
 /// Tells which nodes have recovered.
 #[non_exhaustive]
@@ -27,12 +26,6 @@ impl<M> Readiness<M> {
         at_least: u32,
     ) -> Self {
         Self { among, is_ready: Box::new(is_ready), at_least, kinds: Vec::new() }
-    }
-}
-
-impl<M> Debug for Readiness<M> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Readiness").field("among", &self.among).finish_non_exhaustive()
     }
 }
 

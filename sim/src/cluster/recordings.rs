@@ -50,7 +50,6 @@ impl<M: Machine> Cluster<M> {
         volumes.filter_map(|(volume, storage)| Some((volume, storage.unsynced.back()?.by)))
     }
 
-    /// Returns the message in flight with this key.
     pub(crate) fn message(&self, key: u32) -> Option<&M::Message> {
         Some(&self.messages.get(key)?.message)
     }

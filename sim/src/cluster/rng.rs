@@ -170,7 +170,6 @@ impl SeededRng {
         u64::from_le_bytes(word)
     }
 
-    /// Returns the next two words.
     #[inline]
     pub(crate) fn two_words(&mut self) -> [u64; 2] {
         let Some(&words) = self.batch.words.get(self.next..).and_then(<[_]>::first_chunk) else {
@@ -195,8 +194,7 @@ impl SeededRng {
         // values that would favour some results.
         let bound = bound.get();
         loop {
-            let product = u128::from(self.word()) * u128::from(bound);
-            let (high, low) = halves(product);
+            let (low, high) = self.word().carrying_mul(bound, 0);
             if low >= bound || low >= bound.wrapping_neg() % bound {
                 return high;
             }
@@ -251,11 +249,6 @@ impl SeededRng {
         let index = self.index(items.len())?;
         items.get(index)
     }
-}
-
-const fn halves(product: u128) -> (u64, u64) {
-    #[expect(clippy::cast_possible_truncation, reason = "each half is 64 bits by construction")]
-    ((product >> 64) as u64, product as u64)
 }
 
 /// Returns true if a 32-bit random number falls within `ratio`.

@@ -153,7 +153,6 @@ pub(crate) struct Endpoint {
 }
 
 /// The kind of thing that travels between two endpoints.
-#[derive(Debug)]
 pub(crate) enum Payload<'a, M: Machine> {
     /// A message. Only messages can be duplicated.
     Message(&'a M::Message),

@@ -29,7 +29,6 @@ pub(crate) fn common_seam(name: &str) -> Option<&'static str> {
 }
 
 /// A fault that waits for a seam.
-#[derive(Debug)]
 #[doc(alias = "failpoint")]
 pub(crate) struct SeamWatch {
     pub(crate) fault: u32,
@@ -50,7 +49,6 @@ pub(crate) struct SeamWatch {
     pub(crate) after_effects: Option<usize>,
 }
 
-/// A fault that has reached its seam.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ReachedSeam {
     pub(crate) fault: u32,
@@ -90,7 +88,6 @@ impl StepProgress {
 }
 
 impl<M: Machine> Cluster<M> {
-    /// Adds a fault that waits for a seam.
     pub(crate) fn watch_seam(&mut self, watch: SeamWatch) {
         self.seam_watches.push_back(watch);
     }
@@ -99,7 +96,6 @@ impl<M: Machine> Cluster<M> {
         remove_first(&mut self.seam_watches, |watch| watch.fault == fault);
     }
 
-    /// Stops all faults from waiting.
     pub(crate) fn stop_all_watching(&mut self) {
         self.seam_watches.clear();
     }

@@ -15,7 +15,7 @@ use crate::cluster::clock::TrueTime;
 use interregnum_core::{DiskError, DiskOutcome, DiskSlot, Input, Machine, NodeId, Span};
 
 /// The path from one process to one disk. Requests are numbered in the order in which they are issued.
-#[derive(Clone, Debug, Default)]
+#[derive(Default)]
 struct DiskPath {
     last_issued: u64,
     /// The latest request that has reached the disk.
@@ -54,7 +54,7 @@ impl DiskPath {
 
 /// The paths from processes to shared disks, by disk and by the index of the process. The lists grow when a path is
 /// first used.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct DiskPaths(Vec<Vec<DiskPath>>);
 
 impl DiskPaths {
@@ -71,7 +71,6 @@ impl DiskPaths {
 }
 
 /// A request that is on its way to a disk or in progress there.
-#[derive(Debug)]
 pub(crate) struct SharedDiskRequest<M: Machine> {
     process_index: usize,
     life: u32,
@@ -80,7 +79,6 @@ pub(crate) struct SharedDiskRequest<M: Machine> {
     kind: RequestKind<M>,
 }
 
-#[derive(Debug)]
 pub(super) enum RequestKind<M: Machine> {
     Change(DiskChange<M::Record>),
     Read(DiskSlot, M::Ticket),

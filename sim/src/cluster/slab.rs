@@ -4,7 +4,6 @@
 ///
 /// The crate `slab` cannot build a value in its place. Its `insert` and `remove` took 4 % of the instructions of
 /// steady `paxos`.
-#[derive(Debug)]
 pub(crate) struct Slab<T> {
     places: Vec<Option<T>>,
     free_keys: Vec<u32>,

@@ -12,7 +12,7 @@ const SLOTS_PER_PAGE: u64 = 256;
 const INITIAL_CAPACITY: usize = 16;
 
 /// A sparse array of records.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct SlotMap<T> {
     /// The pages, by number. None is empty.
     pages: Vec<Page<T>>,
@@ -21,7 +21,7 @@ pub(super) struct SlotMap<T> {
 }
 
 /// The records of one page, by slot.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 struct Page<T> {
     number: u64,
     records: Vec<(DiskSlot, T)>,

@@ -113,7 +113,6 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
-    /// Carries out an effect.
     pub(super) fn perform(
         &mut self,
         process_index: usize,

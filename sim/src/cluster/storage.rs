@@ -13,7 +13,7 @@ use litemap::LiteMap;
 use std::collections::VecDeque;
 
 /// One volume of a node.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct Storage<R> {
     pub(super) durable: SlotMap<DurableContent<R>>,
     /// The slots that are unreadable or hold a record that belongs elsewhere.
@@ -423,16 +423,14 @@ mod tests {
     fn reads_see_the_newest_change() {
         let mut storage = Storage::default();
         storage.add_change(write(1, 10));
-        let sync_point = storage.sync_point();
-        sync(&mut storage, sync_point);
+        sync_all(&mut storage);
         storage.add_change(write(1, 11));
         assert!(matches!(storage.read(DiskSlot(1)).0, SlotContent::Intact { record: 11, .. }));
         let by = ProcessId::main(NodeId(0));
         storage.add_change(DiskChange::new(by, ChangeKind::Erase(DiskSlot(0)..DiskSlot(9))));
         assert_eq!(storage.read(DiskSlot(1)).0, SlotContent::Empty);
         assert_eq!(records(&storage), []);
-        let sync_point = storage.sync_point();
-        sync(&mut storage, sync_point);
+        sync_all(&mut storage);
         assert_eq!(storage.read(DiskSlot(1)).0, SlotContent::Empty);
     }
 

@@ -42,7 +42,6 @@ pub enum QueueLoss {
 }
 
 /// A rate that some flows of each sender share.
-#[derive(Debug)]
 pub(crate) struct LinkLimit {
     pub(crate) bits_per_second: u64,
     /// The receivers to which it applies, for each sender.
@@ -84,14 +83,12 @@ pub(super) enum Admission {
     Lost,
 }
 
-#[derive(Debug)]
 struct Waiting {
     key: u32,
     message: Outgoing,
     since: TrueTime,
 }
 
-#[derive(Debug)]
 struct Flow {
     /// The message that is being sent.
     first: Waiting,
@@ -102,7 +99,7 @@ struct Flow {
     bits_per_second: u64,
 }
 
-#[derive(Debug, Default)]
+#[derive(Default)]
 struct Sender {
     flows: Vec<Flow>,
     /// The time up to which the bandwidth has been given out.
@@ -112,7 +109,6 @@ struct Sender {
     times: WaitTimes,
 }
 
-#[derive(Debug)]
 pub(super) struct Uplinks {
     limits: Vec<LinkLimit>,
     senders: Vec<Sender>,

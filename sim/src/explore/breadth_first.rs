@@ -149,10 +149,10 @@ impl<M: Model> Search<'_, M> {
                 break;
             }
         }
-        let BreadthFirstSearch { mut result, held_back, known_states, .. } = breadth_first;
+        let BreadthFirstSearch {
+            mut result, held_back, known_states, exclusions, exercised, ..
+        } = breadth_first;
         result.report_held_back(held_back);
-        let exclusions = breadth_first.exclusions;
-        let exercised = breadth_first.exercised;
         result.set_totals(self.model, &known_states, &exclusions, &exercised);
         result
     }

@@ -53,7 +53,6 @@ impl KnownStates {
         if factor > 1 { self.bytes() * factor.next_power_of_two() as u64 } else { 0 }
     }
 
-    /// Returns the size in bytes.
     pub(super) fn bytes(&self) -> u64 {
         self.entries.allocation_size() as u64
     }

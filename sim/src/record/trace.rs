@@ -541,7 +541,6 @@ fn is_below_programs<M: Machine>(cluster: &Cluster<M>, event: &Event<'_, M>) -> 
     }
 }
 
-/// Returns the process or the node that the event concerns.
 fn process_or_node<M: Machine>(event: &Event<'_, M>) -> Option<String> {
     match event {
         Event::Damaged { node, .. }

@@ -13,9 +13,7 @@ use interregnum_core::{NodeSet, Span, WallTime};
 
 /// A system with the setup of one scenario. Most methods are those of [`System`].
 pub(crate) trait ConfiguredSystem {
-    /// Returns the scenario of the setup.
     fn scenario(&self) -> &Scenario;
-    /// Returns the planted bug of the setup.
     fn planted_bug(&self) -> Option<&'static PlantedBug>;
     /// Returns the faults that every node tolerates, also one with settings of its own.
     fn common_tolerance(&self) -> Tolerance;

@@ -17,24 +17,6 @@ pub(crate) struct DisksAsProcesses<S>(pub S);
 
 type Process<S> = Networked<<S as System>::Process>;
 
-impl<S: System<Process: SharesDisks>> DisksAsProcesses<S> {
-    /// Converts a scenario of `S` into one of this system.
-    #[must_use]
-    pub(crate) const fn setup<'a>(setup: &Setup<'a, S>) -> Setup<'a, Self> {
-        let Setup { scenario, settings, load, mutant } = *setup;
-        Setup { scenario, settings, load, mutant }
-    }
-}
-
-/// Converts the scenario back into one of the system `S`.
-const fn inner_setup<'a, S: System>(setup: &Setup<'a, DisksAsProcesses<S>>) -> Setup<'a, S>
-where
-    S::Process: SharesDisks,
-{
-    let Setup { scenario, settings, load, mutant } = *setup;
-    Setup { scenario, settings, load, mutant }
-}
-
 impl<S: System<Process: SharesDisks>> System for DisksAsProcesses<S> {
     type Process = Process<S>;
     type Settings = S::Settings;
@@ -58,7 +40,7 @@ impl<S: System<Process: SharesDisks>> System for DisksAsProcesses<S> {
 
     /// Records on a shared disk are stored on the first volume of the disk's node.
     fn deploy(&self, setup: &Setup<'_, Self>) -> Result<Deployment<Process<S>>, Vec<Mistake>> {
-        let Deployment { processes, shared_disks } = self.0.deploy(&inner_setup(setup))?;
+        let Deployment { processes, shared_disks } = self.0.deploy(&setup.for_system())?;
         let node_count = setup.scenario.cluster.nodes;
         let mut deployed: Vec<_> = Vec::new();
         let mut shared_records: Vec<(DiskPlace, <S::Process as Machine>::Record)> = Vec::new();
@@ -86,12 +68,12 @@ impl<S: System<Process: SharesDisks>> System for DisksAsProcesses<S> {
     }
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Process<S>>>> {
-        let checks = self.0.checks(&inner_setup(setup)).into_iter();
+        let checks = self.0.checks(&setup.for_system()).into_iter();
         checks.map(|check| Box::new(LayerCheck::networked(check)) as Box<dyn Check<_>>).collect()
     }
 
     fn tolerance(&self, setup: &Setup<'_, Self>) -> Tolerance {
-        self.0.tolerance(&inner_setup(setup))
+        self.0.tolerance(&setup.for_system())
     }
 
     fn core(&self, setup: &Setup<'_, Self>, _: View<'_, Process<S>>) -> SufficientSets {
@@ -99,11 +81,11 @@ impl<S: System<Process: SharesDisks>> System for DisksAsProcesses<S> {
     }
 
     fn chunk(&self, setup: &Setup<'_, Self>, place: DiskPlace) -> Chunk {
-        self.0.chunk(&inner_setup(setup), place)
+        self.0.chunk(&setup.for_system(), place)
     }
 
     fn calm_bound(&self, setup: &Setup<'_, Self>) -> Span {
-        self.0.calm_bound(&inner_setup(setup))
+        self.0.calm_bound(&setup.for_system())
     }
 
     fn description(&self) -> Description<'_> {
@@ -123,7 +105,7 @@ where
     S: ExplorableSystem<Process: SharesDisks>,
 {
     fn script(&self, setup: &Setup<'_, Self>) -> Vec<Vec<<S::Process as Machine>::Call>> {
-        self.0.script(&inner_setup(setup))
+        self.0.script(&setup.for_system())
     }
 
     fn is_refusal(reply: &<S::Process as Machine>::Reply) -> bool {

@@ -37,7 +37,6 @@ pub trait Encoding<M: Machine>: Send + Sync {
 /// The encodings of all hosted kinds of a system.
 pub(crate) type Encodings<M> = [Arc<dyn Encoding<M>>];
 
-/// Returns the encoding of a process.
 pub(crate) fn encoding_of<'e, M: Machine>(
     encodings: &'e Encodings<M>,
     process: ProcessId,

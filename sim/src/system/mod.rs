@@ -412,6 +412,17 @@ pub struct Setup<'a, S: System + ?Sized> {
     pub mutant: Option<&'static PlantedBug>,
 }
 
+impl<'a, S: System> Setup<'a, S> {
+    /// Returns the same setup for a system with the same types of settings and workload.
+    pub(crate) const fn for_system<T>(&self) -> Setup<'a, T>
+    where
+        T: System<Settings = S::Settings, Load = S::Load>,
+    {
+        let Self { scenario, settings, load, mutant } = *self;
+        Setup { scenario, settings, load, mutant }
+    }
+}
+
 /// Lists the faults of processes, links and monotonic clocks, and then these kinds. The order is part of each random plan.
 #[doc(hidden)]
 #[macro_export]

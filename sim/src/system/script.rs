@@ -6,7 +6,6 @@ use crate::cluster::clock::TrueTime;
 use crate::scenario::Fault;
 use interregnum_core::mixed::AnyMachine;
 use interregnum_core::{CallId, Machine, ProcessId};
-use std::fmt::{self, Debug};
 
 /// Drives a run. An error is the reason why it gives up, which makes the run inconclusive.
 pub type Play<M> = dyn Fn(&mut dyn Stage<M>) -> Result<(), String> + Send + Sync;
@@ -17,12 +16,6 @@ pub struct Script<M: Machine> {
     pub name: &'static str,
     /// The closure.
     pub play: Box<Play<M>>,
-}
-
-impl<M: Machine> Debug for Script<M> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Script").field(&self.name).finish()
-    }
 }
 
 /// Returns true for the messages to hold.

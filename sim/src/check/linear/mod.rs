@@ -247,11 +247,6 @@ impl<S: Sequential> Checker<S> {
         self.judge_operation(id, |history, spec, budget| history.on_closed(id, spec, budget))
     }
 
-    /// Returns the key of an operation that may change its state.
-    pub(super) fn changed_key(&self, op: &S::Op) -> Option<S::Key> {
-        (!self.spec.only_reads(op)).then(|| self.spec.key(op))
-    }
-
     /// Drops an abandoned operation, unless another one has seen its effect. From then on, the verdict is unknown for a
     /// result on this key that no other operation explains.
     pub(super) fn drop_abandoned(&mut self, key: &S::Key, id: OperationId) {

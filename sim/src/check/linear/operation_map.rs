@@ -65,12 +65,3 @@ impl<T> OperationMap<T> {
         self.0.binary_search_by_key(&id, |(id, _)| *id).ok()
     }
 }
-
-impl<T> IntoIterator for OperationMap<T> {
-    type Item = (OperationId, T);
-    type IntoIter = std::collections::vec_deque::IntoIter<(OperationId, T)>;
-
-    fn into_iter(self) -> Self::IntoIter {
-        self.0.into_iter()
-    }
-}

@@ -175,14 +175,10 @@ fn broken_history(max_steps: usize) -> impl Strategy<Value = History> {
 }
 
 fn verdict_of(history: &History, budget: CheckerBudget) -> HistoryVerdict {
-    run_checker(history, budget).verdict()
+    run_checker(Registers, history, budget).verdict()
 }
 
-fn run_checker(history: &History, budget: CheckerBudget) -> Checker<Registers> {
-    run_checker_for(Registers, history, budget)
-}
-
-fn run_checker_for<S>(registers: S, history: &History, budget: CheckerBudget) -> Checker<S>
+fn run_checker<S>(registers: S, history: &History, budget: CheckerBudget) -> Checker<S>
 where
     S: Sequential<Op = Op, Output = Output>,
 {
@@ -279,16 +275,12 @@ const BUDGETS: [CheckerBudget; 3] = [
     CheckerBudget { steps: u64::MAX, pending: usize::MAX, speculation: 0, lookahead: usize::MAX },
 ];
 
-fn assert_verdict_of_permutations(history: &History) -> Result<(), TestCaseError> {
-    let expected = if is_linearizable_by_permutation(history) {
+fn verdict_of_permutations(history: &History) -> HistoryVerdict {
+    if is_linearizable_by_permutation(history) {
         HistoryVerdict::Linearizable
     } else {
         HistoryVerdict::NotLinearizable
-    };
-    for budget in BUDGETS {
-        prop_assert_eq!(verdict_of(history, budget), expected, "{:?}", budget);
     }
-    Ok(())
 }
 
 proptest! {
@@ -303,7 +295,10 @@ proptest! {
 
     #[test]
     fn the_checker_agrees_with_all_permutations(history in prop_oneof![any_history(32), broken_history(32)]) {
-        assert_verdict_of_permutations(&history)?;
+        let expected = verdict_of_permutations(&history);
+        for budget in BUDGETS {
+            prop_assert_eq!(verdict_of(&history, budget), expected, "{:?}", budget);
+        }
     }
 
     #[test]
@@ -546,7 +541,7 @@ fn judge_crowded_histories(seeds: std::ops::Range<u64>) {
     for create_write in [Op::Write as fn(u8, u8) -> Op, Op::Exchange] {
         for seed in seeds.clone() {
             let mut history = crowded_history(seed, create_write);
-            let checker = run_checker(&history, CheckerBudget::default());
+            let checker = run_checker(Registers, &history, CheckerBudget::default());
             assert_eq!(
                 checker.verdict(),
                 HistoryVerdict::Linearizable,

@@ -44,5 +44,4 @@ pub use anomaly::AnomalyKind;
 pub use history::{Step, TransactionHistory};
 pub use isolation::{Isolation, TransactionDecoder};
 pub use model::IsolationModel;
-#[doc(hidden)]
 pub(crate) use wording::CycleEdge;

@@ -5,8 +5,7 @@
 
 use super::exercise_counts::ExerciseCounts;
 use super::summands::{check_fingerprint, replace_summand};
-use crate::check::Property;
-use crate::check::{CopyableCheck, Failure, Report, View};
+use crate::check::{CopyableCheck, Failure, Property, Report, View};
 use crate::cluster::Cluster;
 use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Event, EventKind, positions_by_kind};
@@ -17,12 +16,6 @@ use std::sync::Arc;
 pub(super) struct CheckState<M: Machine> {
     pub(super) check: Box<dyn CopyableCheck<M>>,
     pub(super) fingerprint: Fingerprint,
-}
-
-impl<M: Machine> std::fmt::Debug for CheckState<M> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_tuple("CheckState").field(&self.fingerprint).finish()
-    }
 }
 
 impl<M: Machine> CheckState<M> {
@@ -46,7 +39,7 @@ fn memory_fingerprint<M: Machine>(check: &dyn CopyableCheck<M>, view: View<'_, M
 
 /// The checks of the current state, and their copies that change during a step.
 pub(super) struct Checks<M: Machine> {
-    current: Vec<Arc<CheckState<M>>>,
+    pub(super) current: Vec<Arc<CheckState<M>>>,
     /// A changed copy of each check that has received an event in this step.
     copies: Vec<Option<Box<dyn CopyableCheck<M>>>>,
     /// For each kind of event, the indices of the checks that observe it.
@@ -92,8 +85,7 @@ impl<M: Machine> Checks<M> {
     /// Shows an event to the checks that observe its kind.
     pub(super) fn observe(&mut self, cluster: &Cluster<M>, now: TrueTime, event: &Event<'_, M>) {
         self.has_new_answer |= event.kind() == EventKind::Answered;
-        for check_index in &self.observers[event.kind() as usize] {
-            let check_index = *check_index;
+        for &check_index in &self.observers[event.kind() as usize] {
             let copy = self.copies[check_index]
                 .get_or_insert_with(|| self.current[check_index].check.branch());
             copy.observe(event, View::new(cluster, now), &mut self.report);
@@ -166,9 +158,5 @@ impl<M: Machine> Checks<M> {
                 changed.push((check_index, Arc::new(after)));
             }
         }
-    }
-
-    pub(super) fn current(&self) -> &[Arc<CheckState<M>>] {
-        &self.current
     }
 }

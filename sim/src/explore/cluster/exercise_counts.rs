@@ -1,7 +1,6 @@
 //! Counts how often the steps of a search exercised each property.
 
-use crate::check::{Check, CopyableCheck};
-use crate::check::{Property, PropertyKind};
+use crate::check::{Check, CopyableCheck, Property, PropertyKind};
 use crate::run::conclude::tallies;
 use interregnum_core::Machine;
 

@@ -259,34 +259,26 @@ impl<S: ExplorableSystem> Model for ClusterModel<'_, S> {
     type Workspace = ClusterWorkspace<'static, S::Process>;
     type Failure = SearchFailure;
 
-    fn workspace(&self) -> ClusterWorkspace<'static, S::Process> {
+    fn workspace(&self) -> Self::Workspace {
         ClusterWorkspace::new(self, None)
     }
 
-    fn initial(
-        &self,
-        workspace: &mut ClusterWorkspace<'static, S::Process>,
-    ) -> ClusterState<S::Process> {
+    fn initial(&self, workspace: &mut Self::Workspace) -> Self::State {
         workspace.initial_state(self)
     }
 
-    fn key(&self, state: &ClusterState<S::Process>) -> StateKey {
+    fn key(&self, state: &Self::State) -> StateKey {
         self.state_key(state.fingerprint, state.budgets)
     }
 
-    fn choices(
-        &self,
-        state: &ClusterState<S::Process>,
-        choices: &mut Vec<SearchStep>,
-        exclusions: &mut [u64],
-    ) {
+    fn choices(&self, state: &Self::State, choices: &mut Vec<SearchStep>, exclusions: &mut [u64]) {
         choices::add_choices(self, state, choices, exclusions);
     }
 
     fn step(
         &self,
-        workspace: &mut ClusterWorkspace<'static, S::Process>,
-        state: &ClusterState<S::Process>,
+        workspace: &mut Self::Workspace,
+        state: &Self::State,
         choice: &SearchStep,
         exclusions: &mut [u64],
     ) -> StepResult<SearchFailure> {
@@ -295,11 +287,7 @@ impl<S: ExplorableSystem> Model for ClusterModel<'_, S> {
             .unwrap_or_else(StepResult::Wrong)
     }
 
-    fn build(
-        &self,
-        workspace: &mut ClusterWorkspace<'static, S::Process>,
-        state: &ClusterState<S::Process>,
-    ) -> ClusterState<S::Process> {
+    fn build(&self, workspace: &mut Self::Workspace, state: &Self::State) -> Self::State {
         workspace.build_state(state)
     }
 
@@ -312,19 +300,19 @@ impl<S: ExplorableSystem> Model for ClusterModel<'_, S> {
         self.properties.iter().map(|property| property.id).chain(changes).collect()
     }
 
-    fn exercised(&self, workspace: &mut ClusterWorkspace<'static, S::Process>, times: &mut [u64]) {
+    fn exercised(&self, workspace: &mut Self::Workspace, times: &mut [u64]) {
         workspace.checks.exercised.add_to(times);
         if let Some(changes) = times.get_mut(self.properties.len()) {
             *changes += std::mem::take(&mut workspace.completed_changes);
         }
     }
 
-    fn held_back(&self, state: &ClusterState<S::Process>) -> Option<SearchFailure> {
+    fn held_back(&self, state: &Self::State) -> Option<SearchFailure> {
         let failure = state.checks.iter().find_map(|check| Check::held_back(&*check.check))?;
         Some(SearchFailure::Violated(Box::new(failure.clone().into_inner())))
     }
 
-    fn weight(&self, state: &ClusterState<S::Process>) -> usize {
+    fn weight(&self, state: &Self::State) -> usize {
         state.weight()
     }
 }

@@ -31,10 +31,9 @@ pub(super) fn replay<S: ExplorableSystem>(
     seed: u64,
     recorder: Option<&mut dyn Recorder>,
 ) -> Outcome {
-    let Setup { scenario, settings, load, mutant } = *setup;
-    let setup_copy = Setup { scenario, settings, load, mutant };
-    let ExploreSettings { bounds, reductions, .. } = scenario.explore.clone().unwrap_or_default();
-    let model = match ClusterModel::new(system, setup_copy, bounds, reductions) {
+    let ExploreSettings { bounds, reductions, .. } =
+        setup.scenario.explore.clone().unwrap_or_default();
+    let model = match ClusterModel::new(system, Setup { ..*setup }, bounds, reductions) {
         Ok(model) => model,
         Err(mistakes) => return undeployable_outcome(seed, &mistakes),
     };
@@ -134,9 +133,6 @@ fn outcome_of_replay<M: Machine>(
         highlights,
         highlights_left_out,
         highlights_gap,
-        lanes: Vec::new(),
-        tables: Vec::new(),
-        curves: Vec::new(),
         latency: observers.take_measures().finish(now, &[]).latency,
         ..undeployable_outcome(seed, &[])
     }

@@ -96,19 +96,14 @@ impl<S: ExplorableSystem<Process: SharesDisks> + Clone> SearchFunctions<S> {
     pub(crate) fn with_disks_as_processes() -> Self {
         Self {
             explore: |system, setup, options| {
-                let setup = DisksAsProcesses::setup(&setup);
-                search_scenario(&DisksAsProcesses(system.clone()), setup, options)
+                search_scenario(&DisksAsProcesses(system.clone()), setup.for_system(), options)
             },
             replay: |system, setup, choices, seed, recorder| {
-                let setup = DisksAsProcesses::setup(setup);
-                replay::replay(&DisksAsProcesses(system.clone()), &setup, choices, seed, recorder)
+                let system = DisksAsProcesses(system.clone());
+                replay::replay(&system, &setup.for_system(), choices, seed, recorder)
             },
             check: |system, setup, explore| {
-                find_mistakes(
-                    &DisksAsProcesses(system.clone()),
-                    DisksAsProcesses::setup(&setup),
-                    explore,
-                )
+                find_mistakes(&DisksAsProcesses(system.clone()), setup.for_system(), explore)
             },
         }
     }

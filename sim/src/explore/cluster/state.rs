@@ -10,7 +10,6 @@ use interregnum_core::{Explorable, Fingerprint, Machine, StableHash};
 use std::sync::Arc;
 
 /// A state. It shares unchanged parts with the state before it.
-#[derive(Debug)]
 pub struct ClusterState<M: Machine> {
     pub(super) nodes: Vec<Arc<NodeState<M>>>,
     /// The messages in the network, ordered by fingerprint.
@@ -24,7 +23,6 @@ pub struct ClusterState<M: Machine> {
 }
 
 /// A message that was sent and has neither arrived nor been lost.
-#[derive(Debug)]
 pub(super) struct NetworkMessage<M: Machine> {
     pub(super) fingerprint: Fingerprint,
     pub(super) sent: MessageInFlight<M>,

@@ -130,7 +130,7 @@ impl<'r, M: Explorable> ClusterWorkspace<'r, M> {
         messages.sort_by_key(|message| message.fingerprint);
         let mut changed_checks = Vec::new();
         self.checks.collect_changed(View::new(&self.cluster, now), &mut changed_checks, &mut 0);
-        let mut checks = self.checks.current().to_vec();
+        let mut checks = self.checks.current.clone();
         for (index, check) in changed_checks {
             checks[index] = check;
         }

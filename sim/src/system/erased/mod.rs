@@ -27,7 +27,7 @@ use interregnum_core::{NodeSet, ProcessId, Span};
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use std::fmt::{self, Debug};
+use std::fmt::Debug;
 
 /// The traits of the types of `settings` and `workload` in a scenario.
 pub trait Options: DeserializeOwned + JsonSchema + Default + Debug + Send + Sync + 'static {}
@@ -38,12 +38,6 @@ pub struct ErasedSystem<S = NoOptions, L = NoOptions>(pub Box<dyn DynSystem<S, L
 
 /// The setup of an [`ErasedSystem`].
 pub type ErasedSetup<'a, S, L> = Setup<'a, ErasedSystem<S, L>>;
-
-impl<S, L> Debug for ErasedSystem<S, L> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("ErasedSystem")
-    }
-}
 
 /// Declares these methods in [`DynSystem`], and lets [`ErasedSystem`] call them.
 macro_rules! forward {

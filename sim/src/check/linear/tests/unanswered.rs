@@ -187,22 +187,13 @@ fn assert_verdicts(seeds: u64, events: usize, expected: fn(&History) -> HistoryV
 
 #[test]
 fn unanswered_operations_are_judged_as_by_all_permutations() {
-    let expected_verdict = |history: &History| {
-        if is_linearizable_by_permutation(history) {
-            HistoryVerdict::Linearizable
-        } else {
-            HistoryVerdict::NotLinearizable
-        }
-    };
-    assert_verdicts(SEEDS, 18, expected_verdict);
+    assert_verdicts(SEEDS, 18, verdict_of_permutations);
 }
 
 #[test]
 #[ignore = "is slow (.ci/nightly slow-tests)"]
 fn unanswered_operations_are_judged_as_by_the_plain_search() {
-    assert_verdicts(SEEDS, 30, |history| {
-        run_checker_for(WithoutHints, history, BUDGETS[2]).verdict()
-    });
+    assert_verdicts(SEEDS, 30, |history| run_checker(WithoutHints, history, BUDGETS[2]).verdict());
 }
 
 /// Simulates an hour of four clients. A third of the writes are never answered and are repeated.
