@@ -10,6 +10,8 @@ pub mod disk_paxos;
 pub mod election;
 #[cfg(feature = "leadership")]
 pub mod leadership;
+#[cfg(any(feature = "disk-paxos", feature = "paxos-lease"))]
+mod pause;
 #[cfg(feature = "paxos-lease")]
 pub mod paxos_lease;
 #[cfg(feature = "recovery")]

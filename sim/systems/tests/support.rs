@@ -1,13 +1,10 @@
 //! Shorthands for scenarios that are written as JSON values, and for their runs.
 
-use interregnum_core::{ProcessId, Span};
-use interregnum_sim::check::{Check, PlantedBug, Property, View};
-use interregnum_sim::cluster::Deployment;
-use interregnum_sim::outcome::verdict::{Judgement, judge};
+use interregnum_sim::outcome::verdict::{Judgement, Verdict, judge};
 use interregnum_sim::outcome::{Observed, Outcome, PropertyOutcome};
-use interregnum_sim::registry::{AnySystem, PreparedScenario, Registry, register};
-use interregnum_sim::scenario::{Mistake, Scenario};
-use interregnum_sim::system::{Setup, SufficientSets, System, Tolerance, Workload};
+use interregnum_sim::prelude::*;
+use interregnum_sim::registry::{LoadedScenario, PreparedScenario, load_scenario};
+use interregnum_sim::scenario::Scenario;
 use serde_json::{Value, json};
 use std::env;
 use std::ops::Range;
@@ -44,19 +41,16 @@ pub(crate) fn decode(scenario: &Value) -> Scenario {
     Scenario::from_json(scenario.clone()).expect("a scenario")
 }
 
-/// Finds the system of a scenario. The table of the library has only the systems whose features are enabled.
+/// Finds the system of a scenario.
 pub(crate) fn built_in_system(scenario: &Value) -> &'static dyn AnySystem {
-    static SYSTEMS: LazyLock<Registry> = LazyLock::new(|| {
-        Registry::new()
-            .with(interregnum_systems::disk_paxos::register())
-            .with(interregnum_systems::election::register())
-            .with(interregnum_systems::leadership::register())
-            .with(interregnum_paxos::register())
-            .with(interregnum_systems::paxos_lease::register())
-            .with(interregnum_systems::recovery::register())
-            .with(interregnum_systems::register::register())
-    });
+    static SYSTEMS: LazyLock<Registry> = LazyLock::new(interregnum_systems::registry);
     SYSTEMS.find(scenario["system"].as_str().expect("a name")).expect("a built-in system")
+}
+
+/// Loads a scenario as if it were a file.
+pub(crate) fn load(scenario: &Value) -> LoadedScenario {
+    let loaded = load_scenario(scenario.to_string().as_bytes(), &interregnum_systems::registry());
+    loaded.unwrap_or_else(|mistakes| panic!("{mistakes:#?}"))
 }
 
 pub(crate) fn prepare(scenario: &Value) -> Box<dyn PreparedScenario> {
@@ -110,6 +104,14 @@ pub(crate) fn held(scenario: &Value, seed: u64) -> Outcome {
         "seed {seed} of {scenario}: {:?}",
         outcome.violation
     );
+    outcome
+}
+
+/// Runs a scenario, and asserts that its verdict is a pass.
+#[track_caller]
+pub(crate) fn passed(scenario: &Value, seed: u64) -> Outcome {
+    let (outcome, judgement) = judged(scenario, seed);
+    assert_eq!(judgement.verdict, Verdict::Passed, "seed {seed}: {judgement:?}");
     outcome
 }
 

@@ -6,10 +6,8 @@ use crate::checks::safety::sequential_map::MapApp;
 use interregnum_core::consensus::{ClientId, RequestId};
 use interregnum_core::kv::{KvCommand, KvOutput, KvQuery};
 use interregnum_core::paxos::{Call, ReadMode, Reply};
-use interregnum_sim::cluster::event::Client;
-use interregnum_sim::cluster::rng::SeededRng;
+use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Ratio;
-use interregnum_sim::system::{ReplyMeaning, Requests};
 use std::marker::PhantomData;
 use std::num::NonZeroU64;
 

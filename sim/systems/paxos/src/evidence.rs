@@ -1,9 +1,8 @@
 //! The events of Paxos.
 //!
-//! The checks judge [`PaxosEvent`]s instead of one machine's messages and records. A [`PaxosLayer`] extracts the values
-//! of Paxos from those of a machine, so the same checks also judge Paxos inside a stack of protocols. [`PaxosAlone`] is
-//! the layer of a machine that runs Paxos alone. Decoding copies only small integers, because Paxos events borrow from
-//! the events of the run.
+//! The checks judge [`PaxosEvent`]s instead of one machine's messages and records. A [`LogMachine`] extracts the values
+//! of Paxos from its own, so the same checks judge Paxos with and without eras. Decoding copies only small integers,
+//! because Paxos events borrow from the events of the run.
 //!
 //! Every kind of Paxos event is read by some check. Of the facts that a machine reports about itself, only three are
 //! Paxos events: the beginning and the end of a leadership, and fingerprints of the state.
@@ -12,68 +11,47 @@ use super::disk_part::DiskPart;
 use interregnum_core::consensus::{App, LogEntry, LogSlot};
 use interregnum_core::paxos::record::{self, EntryArea, SlotPurpose};
 use interregnum_core::paxos::{
-    Ballot, Batch, Body, Call, Fact, Message, Promise, Record, Reply, Snapshot, StepDownReason,
+    Ballot, Batch, Body, Call, Fact, Message, Paxos, Promise, Record, Reply, Rules, Snapshot,
+    StepDownReason, Ticket,
 };
-use interregnum_core::{
-    CallId, DiskPlace, DiskSlot, Fingerprint, Machine, NodeId, NodeSet, Volume,
-};
-use interregnum_sim::cluster::event::{Client, Event, EventKind, EventKinds, Harm};
-use std::fmt::Debug;
-use std::marker::PhantomData;
+use interregnum_sim::cluster::event::Harm;
+use interregnum_sim::prelude::*;
 use std::ops::Range;
 
-/// Extracts the values of the Paxos layer from those of machine `M`.
-pub trait PaxosLayer<M: Machine>: Debug + 'static {
-    /// The application that the layer replicates.
+/// A machine that runs a log: Paxos alone, or Paxos in eras.
+pub trait LogMachine:
+    Machine<
+        Call = Call<<Self as LogMachine>::App>,
+        Reply = Reply<<Self as LogMachine>::App>,
+        Fact = Fact,
+    > + Clone
+{
+    /// The application that the log replicates.
     type App: App;
 
-    /// Returns the layer's message, if this is one.
-    fn message(message: &M::Message) -> Option<&Message<Self::App>>;
-    /// Returns the layer's record, if this is one.
-    fn record(record: &M::Record) -> Option<&Record<Self::App>>;
-    /// Returns the call, if the machine passes it to the layer unchanged.
-    fn call(call: &M::Call) -> Option<&Call<Self::App>>;
-    /// Returns the reply, if the layer gave it.
-    fn reply(reply: &M::Reply) -> Option<&Reply<Self::App>>;
-    /// Returns the layer's fact, if this is one.
-    fn fact(fact: &M::Fact) -> Option<&Fact>;
+    /// Returns the log's message, if this is one.
+    fn log_message(message: &Self::Message) -> Option<&Message<Self::App>>;
+
+    /// Returns the log's record, if this is one.
+    fn log_record(record: &Self::Record) -> Option<&Record<Self::App>>;
+
+    /// Returns the log's ticket, if this is one.
+    fn log_ticket(ticket: &Self::Ticket) -> Option<&Ticket>;
 }
 
-/// The layer of a machine that runs Paxos alone.
-#[derive(Debug)]
-pub struct PaxosAlone<A>(PhantomData<fn() -> A>);
-
-impl<A, M> PaxosLayer<M> for PaxosAlone<A>
-where
-    A: App,
-    M: Machine<
-            Message = Message<A>,
-            Record = Record<A>,
-            Call = Call<A>,
-            Reply = Reply<A>,
-            Fact = Fact,
-        >,
-{
+impl<A: App, R: Rules> LogMachine for Paxos<A, R> {
     type App = A;
 
-    fn message(message: &M::Message) -> Option<&Message<A>> {
+    fn log_message(message: &Message<A>) -> Option<&Message<A>> {
         Some(message)
     }
 
-    fn record(record: &M::Record) -> Option<&Record<A>> {
+    fn log_record(record: &Record<A>) -> Option<&Record<A>> {
         Some(record)
     }
 
-    fn call(call: &M::Call) -> Option<&Call<A>> {
-        Some(call)
-    }
-
-    fn reply(reply: &M::Reply) -> Option<&Reply<A>> {
-        Some(reply)
-    }
-
-    fn fact(fact: &M::Fact) -> Option<&Fact> {
-        Some(fact)
+    fn log_ticket(ticket: &Ticket) -> Option<&Ticket> {
+        Some(ticket)
     }
 }
 
@@ -158,7 +136,7 @@ pub enum PaxosEvent<'a, A: App> {
 }
 
 /// The kinds of events of a run that can be Paxos events.
-pub const KINDS: EventKinds = EventKinds::of(&[
+pub(crate) const KINDS: EventKinds = EventKinds::of(&[
     EventKind::Sent,
     EventKind::Durable,
     EventKind::Erased,
@@ -183,12 +161,12 @@ pub(super) const DISK_KINDS: EventKinds = EventKinds::of(&[
 /// Returns the Paxos event that `event` contains, or `None` if no check needs it.
 // For speed, `PaxosCheck::judge` decodes accepts, acknowledgements and durable acceptances itself. Keep both the same.
 #[inline]
-pub fn decode<'a, M: Machine, L: PaxosLayer<M>>(
-    event: &Event<'a, M>,
-) -> Option<PaxosEvent<'a, L::App>> {
+pub(crate) fn decode<'a, M: LogMachine>(event: &Event<'a, M>) -> Option<PaxosEvent<'a, M::App>> {
     match *event {
-        Event::Sent { from, message, .. } => message_event(from.node, &L::message(message)?.body),
-        Event::Durable { node, at, record, .. } => record_event(node, at, L::record(record)?),
+        Event::Sent { from, message, .. } => {
+            message_event(from.node, &M::log_message(message)?.body)
+        }
+        Event::Durable { node, at, record, .. } => record_event(node, at, M::log_record(record)?),
         Event::Erased { node, volume, slots, .. } => erased_event(node, volume, slots),
         Event::Damaged { node, at, harm, .. } => {
             Some(PaxosEvent::Damaged { node, part: DiskPart::at(at)?, torn: harm == Harm::Torn })
@@ -197,16 +175,12 @@ pub fn decode<'a, M: Machine, L: PaxosLayer<M>>(
         Event::Booted { process, incarnation } => {
             Some(PaxosEvent::Booted { node: process.node, incarnation })
         }
-        Event::Asked { client, id, call, .. } => {
-            Some(PaxosEvent::Asked { client, id, call: L::call(call)? })
-        }
+        Event::Asked { client, id, call, .. } => Some(PaxosEvent::Asked { client, id, call }),
         Event::Replied { process, id, reply } => {
-            Some(PaxosEvent::Replied { node: process.node, id, reply: L::reply(reply)? })
+            Some(PaxosEvent::Replied { node: process.node, id, reply })
         }
-        Event::Answered { client, id, reply } => {
-            Some(PaxosEvent::Answered { client, id, reply: L::reply(reply)? })
-        }
-        Event::Fact { process, fact } => fact_event(process.node, L::fact(fact)?),
+        Event::Answered { client, id, reply } => Some(PaxosEvent::Answered { client, id, reply }),
+        Event::Fact { process, fact } => fact_event(process.node, fact),
         Event::Probe { process, name: "paxos/snapshot-installed" } => {
             Some(PaxosEvent::Installed { node: process.node })
         }

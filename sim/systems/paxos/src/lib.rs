@@ -37,17 +37,15 @@ mod system;
 mod workload;
 
 pub use bounds::{CatchUpBounds, LivenessBounds};
-pub use checks::paxos_check::PaxosCheck;
-pub use checks::property_judge::COUNTERS;
-pub use faults::damage::DiskReliability;
 pub use planted_bugs::{Bug, MUTANTS, Planted};
 pub use settings::{Heartbeat, LeaseSettings, PaxosSettings};
 pub use system::{PaxosSystem, register};
 pub use workload::KvLoad;
 
 /// Items that only the tests of this crate use. They are not part of its interface.
-pub mod layereds {
-    pub use crate::checks::missing_facts::ReportedFacts;
+#[doc(hidden)]
+pub mod internals {
+    pub use crate::checks::missing_facts::MissingFactsCheck;
     pub use crate::checks::property_judge::PropertyJudge;
     pub use crate::checks::safety::answers::{AnswerJudge, MAX_CALLS_PER_CLIENT};
     pub use crate::checks::safety::leases::lease_check;

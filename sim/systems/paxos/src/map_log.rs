@@ -5,15 +5,13 @@
 
 use crate::checks::liveness::slow_leader::SlowLeaderCheck;
 use crate::checks::paxos_check::LogChecks;
-use crate::eras::{self, AnyEra, ErasCheck};
-use crate::evidence::PaxosAlone;
-use crate::faults::targets;
+use crate::eras::{self, ErasCheck};
 use crate::layered::adaptation_in;
 use crate::{KvLoad, PaxosSettings, Planted, stack};
 use interregnum_core::behaviour::Adaptation;
 use interregnum_core::consensus::Consensus;
 use interregnum_core::kv::Kv;
-use interregnum_core::paxos::eras::{Stoppable, Ticket};
+use interregnum_core::paxos::eras::Stoppable;
 use interregnum_core::paxos::{Call, Eras, Paxos, record};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{Scenario, Target};
@@ -32,7 +30,6 @@ pub(super) trait MapLog: Machine {
     fn leader(view: View<'_, Self>) -> Option<ProcessId>;
     fn message_class(message: &Self::Message) -> &'static str;
     fn record_kind(record: &Self::Record) -> &'static str;
-    fn seam(event: &Event<'_, Self>) -> Option<&'static str>;
     fn decided(&self) -> Fingerprint;
 
     fn is_member(&self) -> bool {
@@ -51,8 +48,7 @@ impl MapLog for Paxos<Kv, Planted> {
     }
 
     fn checks(settings: &PaxosSettings, load: &KvLoad, scenario: &Scenario) -> Checks<Self> {
-        let mut checks =
-            LogChecks::<_, PaxosAlone<Kv>>::new(settings, Some(load), scenario).into_checks();
+        let mut checks = LogChecks::<Self>::new(settings, Some(load), scenario).into_checks();
         if adaptation_in(scenario) == Adaptation::Full {
             checks.push(SlowLeaderCheck::new(settings, scenario).into_copyable_check());
         }
@@ -69,10 +65,6 @@ impl MapLog for Paxos<Kv, Planted> {
 
     fn record_kind(record: &Self::Record) -> &'static str {
         stack::record_kind(record)
-    }
-
-    fn seam(event: &Event<'_, Self>) -> Option<&'static str> {
-        targets::seam::<_, PaxosAlone<Kv>>(event, |ticket| Some(ticket))
     }
 
     fn decided(&self) -> Fingerprint {
@@ -107,13 +99,6 @@ impl MapLog for Eras<Kv, Planted> {
 
     fn record_kind(record: &Self::Record) -> &'static str {
         eras::record_kind(record)
-    }
-
-    fn seam(event: &Event<'_, Self>) -> Option<&'static str> {
-        targets::seam::<_, AnyEra>(event, |ticket| match ticket {
-            Ticket::Log { ticket, .. } => Some(ticket),
-            _ => None,
-        })
     }
 
     fn decided(&self) -> Fingerprint {

@@ -292,7 +292,8 @@ const _: fn(&<Paxos<Kv, CorrectRules> as Machine>::Notice) -> ! = |notice| match
 /// Returns the fact that a forging host reports instead of this one. Only state fingerprints are altered. Facts about
 /// leases and ballots pass unchanged: they are only counted and shown in reports, so a forged one would contradict no
 /// evidence.
-pub(crate) const fn forged_fact(fact: &Fact) -> Fact {
+#[must_use]
+pub const fn forged_fact(fact: &Fact) -> Fact {
     match *fact {
         Fact::State { applied, state: Fingerprint(state) } => {
             Fact::State { applied, state: Fingerprint(!state) }

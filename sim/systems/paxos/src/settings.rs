@@ -5,12 +5,8 @@ use super::workload::KvLoad;
 use crate::faults::damage::{DiskReliability, may_occur};
 use crate::layered::adaptation_in;
 use interregnum_core::paxos::{Config, ConfigError, Lease, Rules, Settings as CoreSettings};
-use interregnum_core::{NodeId, Ppm, Span, Window};
-use interregnum_sim::scenario::Mistake;
-use interregnum_sim::scenario::{
-    ChaosKind, Duration, Members, Scenario, allow_duration, read_range,
-};
-use interregnum_sim::system::RandomSettings;
+use interregnum_sim::prelude::*;
+use interregnum_sim::scenario::{Duration, Members, Scenario, allow_duration, read_range};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

@@ -4,17 +4,18 @@
 //! In the signatures, `U` is the machine that contains Paxos, and `A` is the application that Paxos replicates.
 
 use super::bounds::LivenessBounds;
-use super::evidence::PaxosAlone;
 use super::settings::PaxosSettings;
 use crate::checks::paxos_check::LogChecks;
 use crate::faults::damage;
 use interregnum_core::consensus::App;
-use interregnum_core::paxos::{Ballot, Fact, Message, Paxos, Record, Rules};
+use interregnum_core::paxos::{Ballot, Message, Paxos, Rules};
 use interregnum_core::{DiskPlace, Layered, NodeSet, ProcessId};
-use interregnum_sim::check::{Check, LayerCheck, SufficientSets, View, layer_event};
-use interregnum_sim::cluster::event::Event;
+use interregnum_sim::check::{Check, LayerCheck, SufficientSets, View};
 use interregnum_sim::scenario::{Mistake, Scenario};
-use interregnum_sim::system::{Chunk, EndOfClaims};
+use interregnum_sim::system::Chunk;
+
+pub use crate::faults::targets::{MESSAGE_CLASSES, RECORD_KINDS, record_kind};
+pub use crate::planted_bugs::forged_fact;
 
 /// Returns the checks of all properties of Paxos, except those about clients' answers: the layer has no clients of its
 /// own.
@@ -26,7 +27,7 @@ where
     R: Rules,
 {
     let mut checks =
-        LogChecks::<_, PaxosAlone<A>>::new(settings, None, scenario).into_checks().into_iter();
+        LogChecks::<Paxos<A, R>>::new(settings, None, scenario).into_checks().into_iter();
     let for_layer = |check| LayerCheck::new(check).without(&["A8", "A9"]);
     // The first check is `PaxosCheck`, which reports changes of the leader.
     let paxos_check = checks.next().map(|check| for_layer(check).with_leader_lane("log"));
@@ -74,40 +75,10 @@ where
     U::place(place).map(damage::chunk)
 }
 
-/// Returns the end of all guarantees of Paxos if a disk stored or returned wrong data in a way that Paxos cannot
-/// detect.
-#[must_use]
-pub fn end_of_claims<U, A, R>(event: &Event<'_, U>) -> Option<EndOfClaims>
-where
-    U: Layered<Paxos<A, R>>,
-    A: App,
-    R: Rules,
-{
-    damage::end_of_claims(&layer_event(event)?)
-}
-
-/// All classes of messages.
-pub const MESSAGE_CLASSES: &[&str] = crate::faults::targets::MESSAGE_CLASSES;
-
-/// All kinds of records.
-pub const RECORD_KINDS: &[&str] = crate::faults::targets::RECORD_KINDS;
-
-/// Returns the kind of a record, one of [`RECORD_KINDS`].
-#[must_use]
-pub const fn record_kind<A: App>(record: &Record<A>) -> &'static str {
-    crate::faults::targets::record_kind(record)
-}
-
 /// Returns the class of a message, one of [`MESSAGE_CLASSES`].
 #[must_use]
 pub const fn message_class<A: App>(message: &Message<A>) -> &'static str {
     crate::faults::targets::message_class(&message.body)
-}
-
-/// Returns the fact that a forging host reports instead of this one.
-#[must_use]
-pub const fn forged_fact(fact: &Fact) -> Fact {
-    super::planted_bugs::forged_fact(fact)
 }
 
 /// Returns the process that leads in the highest ballot.

@@ -1,15 +1,15 @@
 //! The system `paxos`: its deployment, clients, checks and searches, for either machine of `map_log`.
 
+use crate::checks::property_judge::COUNTERS;
 use crate::checks::safety::sequential_map::SequentialMap;
 use crate::clients::{self, KvRequests};
 use crate::faults::{damage, targets};
 use crate::map_log::MapLog;
-use crate::{COUNTERS, KvLoad, MUTANTS, PaxosSettings, Planted};
+use crate::{KvLoad, MUTANTS, PaxosSettings, Planted};
 use crate::{eras, planted_bugs, properties, settings};
 use interregnum_core::kv::Kv;
 use interregnum_core::paxos::{Config, Eras, Fact, Paxos, Reply};
 use interregnum_sim::prelude::*;
-use interregnum_sim::registry::{AnySystem, Registration};
 use interregnum_sim::system::{Chunk, ExplorableSystem};
 use interregnum_sim::usual_faults_and;
 use serde_json::Value;
@@ -55,7 +55,7 @@ macro_rules! implement_system {
                 },
                 message_class: <$log>::message_class,
                 record_kind: <$log>::record_kind,
-                seam: <$log>::seam,
+                seam: targets::seam,
                 ends_claims: damage::end_of_claims,
                 ..Classifier::DEFAULT
             };

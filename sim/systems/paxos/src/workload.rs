@@ -1,9 +1,7 @@
 //! The settings of the clients, and the time that they need to find a leader.
 
-use interregnum_core::Span;
-use interregnum_sim::scenario::Mistake;
+use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{Duration, Ratio, Scenario};
-use interregnum_sim::system::ClientSettings;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

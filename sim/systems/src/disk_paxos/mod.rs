@@ -18,14 +18,15 @@ mod clients;
 pub mod disks;
 mod explore;
 mod planted_bugs;
-pub mod properties;
+mod properties;
 mod settings;
 pub mod stack;
 mod story;
 
+pub use crate::pause::Pause;
 pub use clients::ProposeLoad;
 pub use planted_bugs::{Bug, MUTANTS, Planted};
-pub use settings::{DiskPaxosSettings, Pause};
+pub use settings::DiskPaxosSettings;
 
 use checks::{
     blocks, calls, committed_values, decisions, good_copies, latest_answers, phases,
@@ -138,15 +139,14 @@ impl System for DiskPaxosSystem {
         &self,
         setup: &Setup<'_, Self>,
     ) -> Result<Box<dyn Workload<Self::Process>>, Vec<Mistake>> {
-        let kept_instances = settings::kept_instances(setup.scenario);
-        let requests = clients::ProposalRequests::new(setup.load, kept_instances);
+        let requests = clients::ProposalRequests::new(setup.load, setup.settings.kept_instances);
         setup.load.client_settings(setup.scenario).adaptive_workload(requests)
     }
 
     fn checks(&self, setup: &Setup<'_, Self>) -> Vec<Box<dyn Check<Self::Process>>> {
         let processors = setup.scenario.cluster.nodes;
         let disks = setup.settings.disks;
-        let reuse = settings::slot_reuse(setup.scenario);
+        let reuse = setup.settings.slot_reuse();
         let decision_bound = setup.settings.decision_bound(setup.scenario);
         let mut checks: Vec<Box<dyn Check<Self::Process>>> = vec![
             decisions::DecisionCheck::new(processors, reuse).into_copyable_check(),

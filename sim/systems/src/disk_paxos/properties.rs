@@ -3,14 +3,12 @@
 
 use interregnum_sim::check::Property;
 
-/// Each instance has one decision.
 pub(crate) const K2: Property = Property::invariant(
     "K2",
     "an instance decides once",
     "all decisions that processors report for one instance, in answers and on the disks, are the same",
 );
 
-/// Each ballot has one proposal.
 pub(crate) const K3: Property = Property::invariant(
     "K3",
     "a ballot has one proposal",
@@ -18,7 +16,6 @@ pub(crate) const K3: Property = Property::invariant(
      never above the highest one that the processor has begun",
 );
 
-/// A processor never returns to a lower ballot.
 pub(crate) const K4: Property = Property::invariant(
     "K4",
     "a processor's ballots never fall",
@@ -26,14 +23,12 @@ pub(crate) const K4: Property = Property::invariant(
      a ballot in phase 2 below one that it had made durable on a majority of the disks",
 );
 
-/// Processors write only their own blocks.
 pub(crate) const K5: Property = Property::invariant(
     "K5",
     "processors write only their own blocks",
     "a processor writes only its own blocks, and only its own ballots",
 );
 
-/// Each decision was proposed by a client.
 pub(crate) const K6: Property = Property::invariant(
     "K6",
     "clients get a proposed decision of their instance",
@@ -41,7 +36,6 @@ pub(crate) const K6: Property = Property::invariant(
      of the instance that it asked for, or the latest one if its instance is `kept_instances` or more behind the newest",
 );
 
-/// Answers about the latest decision come from the disks.
 pub(crate) const K7: Property = Property::invariant(
     "K7",
     "the latest decision is read from the disks",
@@ -49,15 +43,13 @@ pub(crate) const K7: Property = Property::invariant(
      the disks, and it reports the latest decision found there or a later one",
 );
 
-/// A decision is on a majority of the disks.
-pub const K8: Property = Property::invariant(
+pub(crate) const K8: Property = Property::invariant(
     "K8",
     "a decision is on a majority of the disks",
     "before a processor reports a decision, a majority of the disks has had a block from phase 2 with it, in both \
      copies; afterwards, no higher ballot proposes anything else",
 );
 
-/// Decisions are recorded for the other processors.
 pub(crate) const K9: Property = Property::invariant(
     "K9",
     "a decision is recorded on all disks",
@@ -65,7 +57,6 @@ pub(crate) const K9: Property = Property::invariant(
      one on every disk; within one life, it never replaces this record with that of an earlier instance",
 );
 
-/// The only good copy of a block is not overwritten.
 pub(crate) const K10: Property = Property::invariant(
     "K10",
     "the only good copy is not overwritten",
@@ -73,7 +64,6 @@ pub(crate) const K10: Property = Property::invariant(
      writes that copy first",
 );
 
-/// At least one copy is durable.
 pub(crate) const K11: Property = Property::invariant(
     "K11",
     "the copies of a block are written one after the other",
@@ -81,7 +71,6 @@ pub(crate) const K11: Property = Property::invariant(
      durable. A power failure may destroy both. Not judged while the disk may lose writes",
 );
 
-/// Readers may rely on a block from phase 2.
 pub(crate) const K12: Property = Property::invariant(
     "K12",
     "phase 2 follows from phase 1",
@@ -90,8 +79,7 @@ pub(crate) const K12: Property = Property::invariant(
      began, this ballot proposes the value of that block or of a later one",
 );
 
-/// After the faults, a client gets a decision.
-pub const V6: Property = Property::liveness(
+pub(crate) const V6: Property = Property::liveness(
     "V6",
     "one processor and a majority of the disks decide",
     "after the faults, with one healed processor and a healed majority of the disks, some client's proposal leads to a \
@@ -102,7 +90,6 @@ pub const V6: Property = Property::liveness(
      20 ballots in a row that other processors disturb; each is disturbed with a probability of at most 1/4",
 );
 
-/// After the faults, every call is answered.
 pub(crate) const V13: Property = Property::liveness(
     "V13",
     "a processor answers every call",

@@ -1,101 +1,39 @@
 //! The settings of a scenario, and the configurations and time bounds that follow from them.
 
 use crate::disk_paxos::checks::recent_instances::MAX_KEPT_INSTANCES;
+use crate::pause::Pause;
 use interregnum_core::disk_paxos::{Config, ConfigError, Rules, Settings, SlotReuse};
 use interregnum_sim::prelude::*;
-use interregnum_sim::scenario::{Duration, Scenario, allow_duration, decode_settings, read_range};
-use schemars::{JsonSchema, Schema, SchemaGenerator};
+use interregnum_sim::scenario::{Duration, Scenario, decode_settings};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use std::borrow::Cow;
 use std::num::NonZeroU32;
 
-/// Settings of Disk Paxos. The setting `kept_instances` has no field here, and is read from the scenario.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "AllSettings")]
-pub struct DiskPaxosSettings {
-    /// The number of shared disks.
-    pub disks: u8,
-    /// The time without an answer after which a disk is asked again.
-    pub retry: Option<Duration>,
-    /// The range of the time that a processor waits after it met a higher ballot.
-    pub backoff: Option<Pause>,
-}
-
-// A type of its own, because a new field of `DiskPaxosSettings` would break programs that list all of its fields.
 /// Settings of Disk Paxos.
-#[derive(Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-struct AllSettings {
+pub struct DiskPaxosSettings {
     /// The number of shared disks. They are numbered as nodes after those of the cluster.
     #[schemars(range(min = 1, max = 127))]
-    disks: u8,
+    pub disks: u8,
     /// The time without an answer after which a disk is asked again. It doubles with each retry, up to 16 times this
     /// value, and grows further if answers come even later. By default, this is the longest time that an exchange takes.
     /// It may be shorter if disks are usually much faster.
-    retry: Option<Duration>,
+    pub retry: Option<Duration>,
     /// The time that a processor waits after it met a higher ballot, chosen at random from this range. By default, the
     /// range is so wide that two processors rarely disturb each other again.
-    backoff: Option<Pause>,
+    pub backoff: Option<Pause>,
     /// The number of instances that the disks keep. Each instance reuses the slots of the one that is this much
     /// earlier. A proposal for that one is then answered with the latest decision.
     #[schemars(range(min = 1, max = MAX_KEPT_INSTANCES))]
-    kept_instances: u32,
-}
-
-/// A range of durations. One duration stands for both ends.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[schemars(transform = allow_duration)]
-pub struct Pause {
-    /// The shortest duration.
-    pub min: Duration,
-    /// The longest duration.
-    pub max: Duration,
-}
-
-impl<'de> Deserialize<'de> for Pause {
-    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        read_range(deserializer).map(|[min, max]| Self { min, max })
-    }
-}
-
-impl Default for AllSettings {
-    fn default() -> Self {
-        Self { disks: 3, retry: None, backoff: None, kept_instances: MAX_KEPT_INSTANCES }
-    }
+    pub kept_instances: u32,
 }
 
 impl Default for DiskPaxosSettings {
     fn default() -> Self {
-        AllSettings::default().into()
+        Self { disks: 3, retry: None, backoff: None, kept_instances: MAX_KEPT_INSTANCES }
     }
-}
-
-impl From<AllSettings> for DiskPaxosSettings {
-    fn from(AllSettings { disks, retry, backoff, kept_instances: _ }: AllSettings) -> Self {
-        Self { disks, retry, backoff }
-    }
-}
-
-impl JsonSchema for DiskPaxosSettings {
-    fn schema_name() -> Cow<'static, str> {
-        "DiskPaxosSettings".into()
-    }
-
-    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        AllSettings::json_schema(generator)
-    }
-}
-
-/// Returns the setting `kept_instances`, or its default if the scenario belongs to a system that has no such setting.
-pub(super) fn kept_instances(scenario: &Scenario) -> u32 {
-    let given = scenario.settings.get("kept_instances");
-    given.and_then(|count| u32::deserialize(count).ok()).unwrap_or(MAX_KEPT_INSTANCES)
-}
-
-pub(super) fn slot_reuse(scenario: &Scenario) -> SlotReuse {
-    NonZeroU32::new(kept_instances(scenario)).map_or(SlotReuse::NEVER, SlotReuse::after)
 }
 
 /// The number of disturbed ballots that the bound on progress allows for. If each ballot is disturbed with a
@@ -103,6 +41,10 @@ pub(super) fn slot_reuse(scenario: &Scenario) -> SlotReuse {
 const MAX_DISTURBED_BALLOTS: u64 = 20;
 
 impl DiskPaxosSettings {
+    pub(super) fn slot_reuse(&self) -> SlotReuse {
+        NonZeroU32::new(self.kept_instances).map_or(SlotReuse::NEVER, SlotReuse::after)
+    }
+
     /// Returns the longest time of an exchange with a disk: four batches of requests in sequence, each with an answer.
     /// All but the last need a sync.
     fn longest_exchange(scenario: &Scenario) -> Span {
@@ -126,7 +68,7 @@ impl DiskPaxosSettings {
     /// Returns the range of the waiting time after a higher ballot.
     fn backoff_range(&self, scenario: &Scenario) -> Window {
         let default = Window { min: Span::ZERO, max: Self::default_backoff(scenario) };
-        self.backoff.map_or(default, |Pause { min, max }| Window { min: min.0, max: max.0 })
+        self.backoff.map_or(default, Pause::window)
     }
 
     /// Returns the longest waiting time after a higher ballot, if the scenario names none.
@@ -184,7 +126,7 @@ impl DiskPaxosSettings {
             let help = format!("make it at least {shortest_retry}, or leave it out");
             return Err(vec![Mistake::new("settings.retry", message).with_help(help)]);
         }
-        if kept_instances(scenario) == 0 {
+        if self.kept_instances == 0 {
             let message = "found `0`, but the disks must keep at least one instance";
             return Err(vec![Mistake::new("settings.kept_instances", message)]);
         }
@@ -195,7 +137,7 @@ impl DiskPaxosSettings {
             backoff: self.backoff_range(scenario),
         };
         Config::new(me, settings, rules)
-            .map(|config| config.with_slot_reuse(slot_reuse(scenario)))
+            .map(|config| config.with_slot_reuse(self.slot_reuse()))
             .map_err(|error| vec![Mistake::new(setting_path(error), error.to_string())])
     }
 
@@ -204,7 +146,8 @@ impl DiskPaxosSettings {
         if scenario.node_settings.is_empty() {
             return Ok(());
         }
-        let kept = kept_instances(scenario);
+        let common: Self = decode_settings("settings", &scenario.settings)?;
+        let kept = common.kept_instances;
         for (index, node) in scenario.node_settings.iter().enumerate() {
             if let Some(own) = node.settings.get("kept_instances").filter(|own| **own != kept) {
                 let path = format!("node_settings[{index}].settings.kept_instances");
@@ -213,7 +156,6 @@ impl DiskPaxosSettings {
                 return Err(vec![Mistake::new(path, message).with_help(help)]);
             }
         }
-        let common: Self = decode_settings("settings", &scenario.settings)?;
         if common.disks == self.disks {
             return Ok(());
         }

@@ -4,7 +4,7 @@
 
 use super::disks;
 use super::properties::{K2, K3, K4, K5};
-use super::settings::{DiskPaxosSettings, slot_reuse};
+use super::settings::DiskPaxosSettings;
 use crate::disk_paxos::checks::blocks::BlockCheck;
 use crate::disk_paxos::checks::decisions::DecisionCheck;
 use interregnum_core::disk_paxos::{DiskPaxos, Rules};
@@ -25,7 +25,7 @@ where
     R: Rules,
 {
     let processors = scenario.cluster.nodes;
-    let reuse = slot_reuse(scenario);
+    let reuse = settings.slot_reuse();
     let decisions = DecisionCheck::<V>::without_clients(processors, reuse).into_copyable_check();
     let blocks = BlockCheck::<V>::new(processors, settings.disks, reuse).into_copyable_check();
     vec![Box::new(LayerCheck::new(decisions).without(&["K6"])), Box::new(LayerCheck::new(blocks))]

@@ -21,7 +21,7 @@ mod clients;
 mod explore;
 mod planted_bugs;
 mod process;
-pub mod properties;
+mod properties;
 mod settings;
 mod story;
 mod substrates;

@@ -1,10 +1,9 @@
 //! The properties of the election, and the notation of its traces.
 
 use interregnum_sim::check::Property;
-pub use interregnum_sim::check::leases::L1;
+pub(crate) use interregnum_sim::check::leases::L1;
 
-/// L6: only the current leader acts.
-pub const L6: Property = Property::invariant(
+pub(crate) const L6: Property = Property::invariant(
     "L6",
     "a node acts only while it leads",
     "a node that acts on the resource has reported that it leads in this period. It asked for the period at most \
@@ -12,7 +11,6 @@ pub const L6: Property = Property::invariant(
      attempt that was decided",
 );
 
-/// F3: the resource refuses former leaders.
 pub(crate) const F3: Property = Property::invariant(
     "F3",
     "the resource refuses acts of old periods",
@@ -22,14 +20,12 @@ pub(crate) const F3: Property = Property::invariant(
      only after a node has acted in a later period",
 );
 
-/// F4: clients are told the truth about their acts.
 pub(crate) const F4: Property = Property::invariant(
     "F4",
     "an acknowledged act has taken effect",
     "a client is told that it acted only after the resource has accepted its act",
 );
 
-/// F7: refusals are true, too.
 pub(crate) const F7: Property = Property::invariant(
     "F7",
     "a refused act has not taken effect",
@@ -38,7 +34,6 @@ pub(crate) const F7: Property = Property::invariant(
      Each call gets at most one reply",
 );
 
-/// F6: attempts are distinguishable.
 pub(crate) const F6: Property = Property::invariant(
     "F6",
     "each attempt has a new number",
@@ -47,15 +42,13 @@ pub(crate) const F6: Property = Property::invariant(
      starts is durable in two copies",
 );
 
-/// L7: nodes wait for the end of a period.
 pub(crate) const L7: Property = Property::invariant(
     "L7",
     "a node asks for a period only after the earlier ones",
     "while a node leads in a period, by its own report and clock, no other node has begun to ask for a later period",
 );
 
-/// V19: leaders renew their leadership.
-pub const V19: Property = Property::liveness(
+pub(crate) const V19: Property = Property::liveness(
     "V19",
     "a leader keeps its leadership after faults",
     "within the time of V11 for a leader and one more grant after the faults, a leader gets the next period before its \
@@ -63,15 +56,13 @@ pub const V19: Property = Property::liveness(
      take less than the time for which a node may lead",
 );
 
-/// V20: candidates stay informed.
-pub const V20: Property = Property::liveness(
+pub(crate) const V20: Property = Property::liveness(
     "V20",
     "every candidate learns of new periods after faults",
     "within the time of V19, every healed node that knows the number of its starts knows a period in which a node has \
      led since the faults",
 );
 
-/// V21: calls are answered.
 pub(crate) const V21: Property = Property::liveness(
     "V21",
     "a healed node replies to every call",
@@ -79,15 +70,13 @@ pub(crate) const V21: Property = Property::liveness(
      the act or the answer of the resource",
 );
 
-/// F2: a period has one owner.
 pub(crate) const F2: Property = Property::invariant(
     "F2",
     "a period has one owner",
     "no two nodes act on the resource in one period",
 );
 
-/// V11: a leader acts again after faults.
-pub const V11: Property = Property::liveness(
+pub(crate) const V11: Property = Property::liveness(
     "V11",
     "a leader serves clients again after faults",
     "after the faults, the last period ends for all nodes within a grant. The owner of one more period may learn of it \

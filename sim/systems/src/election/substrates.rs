@@ -94,9 +94,10 @@ impl SubstrateSystem for OnRegister {
     type LowerMachine = Register<Decree, register::CorrectRules>;
 
     fn config(node: NodeId, setup: SubstrateSetup<'_>) -> Result<ConfigOf<Self>, Vec<Mistake>> {
-        let bricks = bricks(setup.scenario);
-        let settings = RegisterSettings::default();
-        settings.config_with_bricks(bricks, register::CorrectRules, node, setup.scenario)
+        // In a search, a single brick is enough to reach agreement.
+        let bricks = setup.scenario.explore.is_some().then_some(1);
+        let settings = RegisterSettings { bricks, ..RegisterSettings::default() };
+        settings.config(register::CorrectRules, node, setup.scenario)
     }
 
     fn initial_records(_: &ConfigOf<Self>, _: NodeId) -> Vec<(DiskPlace, RecordOf<Self>)> {
@@ -338,13 +339,5 @@ impl AnySystem for AnySubstrate {
     /// settings.
     fn prepare(&self, scenario: &Scenario) -> Result<Box<dyn PreparedScenario>, Vec<Mistake>> {
         self.system_for(scenario).prepare(scenario)
-    }
-}
-
-/// Returns the number of bricks of the register.
-pub(super) const fn bricks(scenario: &Scenario) -> u8 {
-    match scenario.explore {
-        Some(_) => 1,
-        None => scenario.cluster.nodes,
     }
 }

@@ -7,11 +7,8 @@
 use interregnum_core::leadership::{
     Call, Epoch, LastKnownChange, LeaderChange, News, Priority, Reply, RoleId, STORE,
 };
-use interregnum_core::{CallId, Layers, Machine, NodeId, NodePart, ProcessId, Span};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::Client;
+use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{Ratio, Scenario};
-use interregnum_sim::system::{ClientContext, Workload};
 use std::collections::BTreeMap;
 use std::num::NonZeroU64;
 

@@ -5,10 +5,8 @@ use crate::leadership::workload::Users;
 use interregnum_core::consensus::Consensus;
 use interregnum_core::leadership::{LeadershipProcess, RoleId, SERVICE};
 use interregnum_core::leadership::{Message, Notice, Record};
-use interregnum_core::{Layers, Machine, NodeId, ProcessId};
 use interregnum_paxos::eras;
-use interregnum_sim::check::View;
-use interregnum_sim::cluster::event::Event;
+use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
 use serde_json::Value;
 

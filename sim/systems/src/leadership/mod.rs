@@ -33,7 +33,7 @@ mod explore;
 mod faults;
 mod planted_bugs;
 mod process;
-pub mod properties;
+mod properties;
 mod settings;
 mod story;
 mod workload;
@@ -51,22 +51,11 @@ use checks::users::{calls, periods, replies, watchers};
 use checks::{store_disks, stores};
 use interregnum_core::leadership::{self, Call, ChangingLog, Config, Fact, Reply, SERVICE, STORE};
 use interregnum_core::paxos;
-use interregnum_core::{
-    DiskPlace, Layered, Layers, Machine, NodeId, NodePart, NodeSet, ProcessId, Span,
-};
 use interregnum_paxos::{eras, stack};
 use interregnum_sim::check::outside_parts::OutsideParts;
-use interregnum_sim::check::planted_bugs::DeviationCounter;
-use interregnum_sim::check::{
-    BugExemption, Check, CheckRule, ClientsServed, PlantedBug, Property, View,
-};
-use interregnum_sim::cluster::{Deployed, Deployment};
-use interregnum_sim::registry::{AnySystem, Registration};
-use interregnum_sim::scenario::{ChaosKind, Mistake, Ratio};
-use interregnum_sim::system::{
-    ChangeRequest, Chunk, Classifier, Description, FullRecovery, Membership, RandomSettings, Setup,
-    SlowService, Slowness, Storyteller, SufficientSets, System, Tolerance, Workload, concat_names,
-};
+use interregnum_sim::prelude::*;
+use interregnum_sim::scenario::Ratio;
+use interregnum_sim::system::{Chunk, concat_names};
 use interregnum_sim::usual_faults_and;
 use process::{PART_NAMES, Process};
 use serde_json::Value;

@@ -2,8 +2,7 @@
 
 use interregnum_sim::check::Property;
 
-/// SI1: at most one leader per role.
-pub const SI1: Property = Property::invariant(
+pub(crate) const SI1: Property = Property::invariant(
     "SI1",
     "a role never has two leaders",
     "at each moment, at most one client process may lead a role. A client process may lead from when it hears of its \
@@ -12,14 +11,12 @@ pub const SI1: Property = Property::invariant(
      to free a role, or to expire the latest renewal of a session, while a client process may lead by it",
 );
 
-/// SI2: at most one leader per epoch.
-pub const SI2: Property = Property::invariant(
+pub(crate) const SI2: Property = Property::invariant(
     "SI2",
     "an epoch has one leader",
     "no two client processes, and no two lives of one client process, ever hear that they lead a role in the same epoch",
 );
 
-/// SI3: no action after the deadline.
 pub(crate) const SI3: Property = Property::invariant(
     "SI3",
     "a client process acts only before its deadline",
@@ -28,7 +25,6 @@ pub(crate) const SI3: Property = Property::invariant(
      comparison does not count",
 );
 
-/// SI7: watchers see every change.
 pub(crate) const SI7: Property = Property::invariant(
     "SI7",
     "a watcher of a role misses no change of its leader",
@@ -36,7 +32,6 @@ pub(crate) const SI7: Property = Property::invariant(
      too old. All answers agree on each change",
 );
 
-/// SI5: users get true answers.
 pub(crate) const SI5: Property = Property::invariant(
     "SI5",
     "users get true answers",
@@ -44,8 +39,7 @@ pub(crate) const SI5: Property = Property::invariant(
      reports an act as done or refused only if the store answered so",
 );
 
-/// V4: roles move home only when the home is stable.
-pub const V4: Property = Property::invariant(
+pub(crate) const V4: Property = Property::invariant(
     "V4",
     "a role moves back to its home only when the service there is stable",
     "the service of the home node proposes to move a role back only after its session has lasted for the time in the \
@@ -53,8 +47,7 @@ pub const V4: Property = Property::invariant(
      role moved away",
 );
 
-/// V14: the highest priority wins.
-pub const V14: Property = Property::invariant(
+pub(crate) const V14: Property = Property::invariant(
     "V14",
     "the client process with the highest priority is elected",
     "no client process is elected to a role that another client process has wanted with a higher priority for long: \
@@ -63,7 +56,6 @@ pub const V14: Property = Property::invariant(
      the calm phase; `calm.within` can leave time to judge after that",
 );
 
-/// SI4: leaders that have ended or are unwilling free their roles.
 pub(crate) const SI4: Property = Property::invariant(
     "SI4",
     "a client process that has ended or does not want a role does not keep it",
@@ -71,8 +63,7 @@ pub(crate) const SI4: Property = Property::invariant(
      that hears that it leads a role which it does not want reports in its next status that it has left",
 );
 
-/// SI8: the log decides who leads.
-pub const SI8: Property = Property::invariant(
+pub(crate) const SI8: Property = Property::invariant(
     "SI8",
     "the agreed changes decide who leads each role",
     "a second implementation of the table of roles applies the entries of the log. Each node that applies a new entry \
@@ -80,7 +71,6 @@ pub const SI8: Property = Property::invariant(
      watchers",
 );
 
-/// SI9: every call is answered.
 pub(crate) const SI9: Property = Property::invariant(
     "SI9",
     "a client process answers every call",
@@ -89,8 +79,7 @@ pub(crate) const SI9: Property = Property::invariant(
      change, it tells all that wait for the same change",
 );
 
-/// SI10: deadlines allow for clock errors.
-pub const SI10: Property = Property::invariant(
+pub(crate) const SI10: Property = Property::invariant(
     "SI10",
     "a leader's deadline allows for the largest errors of clocks",
     "a service never tells a leader a deadline at which another node may already have its session expired. The session \
@@ -98,30 +87,26 @@ pub const SI10: Property = Property::invariant(
      slowest one",
 );
 
-/// SI11: requests to give up a role are repeated.
-pub const SI11: Property = Property::invariant(
+pub(crate) const SI11: Property = Property::invariant(
     "SI11",
     "a service asks again until a leader gives up a role that moves",
     "once a service has asked a leader to give up a role that moves, it repeats the request whenever it tells that \
      leader of its deadline",
 );
 
-/// SI12: silent leaders get no more time.
-pub const SI12: Property = Property::invariant(
+pub(crate) const SI12: Property = Property::invariant(
     "SI12",
     "a leader that hangs gets no more time",
     "a service never tells a client process of a later deadline if it has heard no status from the client process for \
      four beats",
 );
 
-/// SI13: expired sessions stay closed.
 pub(crate) const SI13: Property = Property::invariant(
     "SI13",
     "a service never asks for a session that has expired",
     "once a service has applied the end of its node's session, it asks only for sessions with new identifiers",
 );
 
-/// SI14: clients want what their users want.
 pub(crate) const SI14: Property = Property::invariant(
     "SI14",
     "a client process wants a role for as long as its users do",
@@ -130,7 +115,6 @@ pub(crate) const SI14: Property = Property::invariant(
      clock. A period begins with its election, or when a user asks again while it leads",
 );
 
-/// V15: requests reach the log.
 pub(crate) const V15: Property = Property::liveness(
     "V15",
     "requests of client processes on healthy nodes reach the log, and watchers there get news",
@@ -141,8 +125,7 @@ pub(crate) const V15: Property = Property::liveness(
      the time for these is added. If the network loses any messages, so is the log's bound for a leader",
 );
 
-/// V16: healthy leaders stay.
-pub const V16: Property = Property::liveness(
+pub(crate) const V16: Property = Property::liveness(
     "V16",
     "a leader on a healthy node keeps its role",
     "once no node and no link has changed, and no sync was late, for the bound of V2, no session of a healthy node \
@@ -151,8 +134,7 @@ pub const V16: Property = Property::liveness(
      without faults and within an eighth of a session",
 );
 
-/// V17: roles return to their homes.
-pub const V17: Property = Property::liveness(
+pub(crate) const V17: Property = Property::liveness(
     "V17",
     "a role returns to its home",
     "once no node and no link has changed for the bound of V2, a role that a client process of its healthy home node \
@@ -160,23 +142,20 @@ pub const V17: Property = Property::liveness(
      that users have had moved may stay away",
 );
 
-/// V22: agreed moves are carried out.
-pub const V22: Property = Property::liveness(
+pub(crate) const V22: Property = Property::liveness(
     "V22",
     "a role moves once its move is agreed",
     "once no node and no link has changed for the bound of V2, a leader on a healthy node gives up a role within 12 \
      beats and their exchanges after the log has agreed to move it. V15 says which nodes are healthy",
 );
 
-/// V23: unused roles are deleted.
-pub const V23: Property = Property::liveness(
+pub(crate) const V23: Property = Property::liveness(
     "V23",
     "a role that no client process uses is deleted",
     "once no node and no link has changed for the bound of V2, the table keeps a role that no client process leads or \
      wants for at most one session and 12 beats with their exchanges",
 );
 
-/// F1: stores refuse former leaders.
 pub(crate) const F1: Property = Property::invariant(
     "F1",
     "stores refuse the late actions of a former leader",
@@ -184,7 +163,6 @@ pub(crate) const F1: Property = Property::invariant(
      a later epoch has reached it",
 );
 
-/// V2: wanted roles get a leader after faults.
 pub(crate) const V2: Property = Property::liveness(
     "V2",
     "every role that a client process wants gets a leader after faults",
@@ -197,7 +175,6 @@ pub(crate) const V2: Property = Property::liveness(
      its role while every service restarts more often than that",
 );
 
-/// F5: stores remember what they accept.
 pub(crate) const F5: Property = Property::invariant(
     "F5",
     "a store remembers the epoch of each action that it accepts",
@@ -205,7 +182,6 @@ pub(crate) const F5: Property = Property::invariant(
      role",
 );
 
-/// V18: stores answer.
 pub(crate) const V18: Property = Property::liveness(
     "V18",
     "a healthy store answers actions",

@@ -74,12 +74,6 @@ impl Users {
 
     pub(super) fn mistakes(&self) -> Vec<Mistake> {
         let mut mistakes = Vec::new();
-        for (field, found) in [("users", self.users), ("watchers", self.watchers)] {
-            if found > 100 {
-                let message = format!("found `{found}`, expected at most 100");
-                mistakes.push(Mistake::new(format!("workload.{field}"), message));
-            }
-        }
         if self.periods > Ratio::ppm(0) && self.period.0 == Span::ZERO {
             let message = "found `0s`, expected a longer period";
             mistakes.push(Mistake::new("workload.period", message));

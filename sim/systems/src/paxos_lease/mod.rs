@@ -18,13 +18,14 @@ mod checks;
 mod clients;
 mod explore;
 mod planted_bugs;
-pub mod properties;
+mod properties;
 mod settings;
 mod story;
 
+pub use crate::pause::Pause;
 pub use clients::ActLoad;
 pub use planted_bugs::{Bug, MUTANTS, Planted};
-pub use settings::{Pause, PaxosLeaseSettings};
+pub use settings::PaxosLeaseSettings;
 
 /// Items that only the tests of this crate use. They are not part of its interface.
 #[doc(hidden)]

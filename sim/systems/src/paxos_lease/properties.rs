@@ -1,17 +1,15 @@
 //! The properties that are checked, with their formulas in words.
 
 use interregnum_sim::check::Property;
-pub use interregnum_sim::check::leases::{L1, L2, L3};
+pub(crate) use interregnum_sim::check::leases::{L1, L2, L3};
 
-/// No ballot is used for two requests.
-pub const L5: Property = Property::invariant(
+pub(crate) const L5: Property = Property::invariant(
     "L5",
     "a ballot is used for one request only",
     "a node asks for the lease only in its own ballots, each higher than all that it used before; after a restart, it \
      uses ballots with a higher number of starts",
 );
 
-/// The receiver of a message may rely on it.
 pub(crate) const L8: Property = Property::invariant(
     "L8",
     "each message is true when it is sent",
@@ -20,8 +18,7 @@ pub(crate) const L8: Property = Property::invariant(
      asks to record a lease only after a majority has promised without reporting another owner's",
 );
 
-/// After the faults, a node gets the lease.
-pub const V10: Property = Property::liveness(
+pub(crate) const V10: Property = Property::liveness(
     "V10",
     "after faults, a node gets the lease and acts",
     "after the faults, all earlier leases run out within (G + Q)/(1 - rho); after that, each attempt fails with a \

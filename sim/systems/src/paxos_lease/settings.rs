@@ -3,9 +3,10 @@
 //! Nodes may differ in all settings. Nodes with a different `grant` or `clock_rate_bound_ppm` ignore each other's
 //! requests.
 
+use crate::pause::Pause;
 use interregnum_core::paxos_lease::{Config, ConfigError, Rules, Settings, Terms};
 use interregnum_sim::prelude::*;
-use interregnum_sim::scenario::{Duration, Scenario, allow_duration, read_range};
+use interregnum_sim::scenario::{Duration, Scenario};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -25,23 +26,6 @@ pub struct PaxosLeaseSettings {
     /// The time after which the holder asks for a renewal, chosen at random from this range. By default, it is between
     /// a third and a half of the time for which the lease may be held.
     pub renewal: Option<Pause>,
-}
-
-/// A range of durations. One duration stands for both ends.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[schemars(transform = allow_duration)]
-pub struct Pause {
-    /// The shortest duration.
-    pub min: Duration,
-    /// The longest duration.
-    pub max: Duration,
-}
-
-impl<'de> Deserialize<'de> for Pause {
-    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        read_range(deserializer).map(|[min, max]| Self { min, max })
-    }
 }
 
 impl Default for PaxosLeaseSettings {
@@ -68,10 +52,7 @@ impl PaxosLeaseSettings {
 
     /// Returns the range of the time between two attempts to get the lease.
     fn attempt_range(&self, scenario: &Scenario) -> Window {
-        self.attempt.map_or_else(
-            || Self::default_attempt_range(scenario),
-            |Pause { min, max }| Window { min: min.0, max: max.0 },
-        )
+        self.attempt.map_or_else(|| Self::default_attempt_range(scenario), Pause::window)
     }
 
     /// Returns the default range for the time between two attempts.
@@ -90,8 +71,8 @@ impl PaxosLeaseSettings {
 
     /// Returns the range of the time after which the holder asks for a renewal.
     fn renewal_range(&self) -> Window {
-        if let Some(Pause { min, max }) = self.renewal {
-            return Window { min: min.0, max: max.0 };
+        if let Some(renewal) = self.renewal {
+            return renewal.window();
         }
         let hold = self.terms().hold();
         Window { min: hold.mul_div_floor(1, 3), max: hold.mul_div_floor(1, 2) }
@@ -121,17 +102,13 @@ impl PaxosLeaseSettings {
     fn check_clocks(&self, scenario: &Scenario) -> Result<(), Vec<Mistake>> {
         let assumed_ppm = self.clock_rate_bound_ppm;
         let rate_ppm = scenario.clocks.rate_ppm;
-        let (message, help) = if assumed_ppm > 500_000 {
-            let message = format!("found `{assumed_ppm}`, expected at most 500000");
-            (message, "no clock's rate is off by more than half".to_owned())
-        } else if assumed_ppm < rate_ppm {
-            let message = format!(
-                "the lease allows for clock rates within {assumed_ppm} ppm, but they are within {rate_ppm} ppm"
-            );
-            (message, format!("make it at least `clocks.rate_ppm`, {rate_ppm}"))
-        } else {
+        if assumed_ppm >= rate_ppm {
             return Ok(());
-        };
+        }
+        let message = format!(
+            "the lease allows for clock rates within {assumed_ppm} ppm, but they are within {rate_ppm} ppm"
+        );
+        let help = format!("make it at least `clocks.rate_ppm`, {rate_ppm}");
         Err(vec![Mistake::new("settings.clock_rate_bound_ppm", message).with_help(help)])
     }
 

@@ -34,7 +34,7 @@ mod clients;
 mod faults;
 mod planted_bugs;
 mod process;
-pub mod properties;
+mod properties;
 mod settings;
 mod story;
 

@@ -2,7 +2,6 @@
 
 use interregnum_sim::check::Property;
 
-/// FS4: an earlier epoch stops when a later one works.
 pub(crate) const FS4: Property = Property::invariant(
     "FS4",
     "only one epoch goes on",
@@ -10,7 +9,6 @@ pub(crate) const FS4: Property = Property::invariant(
      one more training step",
 );
 
-/// FS5: all ranks go on from the same state.
 pub(crate) const FS5: Property = Property::invariant(
     "FS5",
     "all ranks work on the same state",
@@ -18,7 +16,6 @@ pub(crate) const FS5: Property = Property::invariant(
      epoch build on the same history",
 );
 
-/// FS6: the job goes on from the newest complete state.
 pub(crate) const FS6: Property = Property::invariant(
     "FS6",
     "the newest complete state is selected",
@@ -26,23 +23,20 @@ pub(crate) const FS6: Property = Property::invariant(
      the selected state, and no later state is complete",
 );
 
-/// FS11: faults do not change results.
-pub const FS11: Property = Property::invariant(
+pub(crate) const FS11: Property = Property::invariant(
     "FS11",
     "faults do not change the result",
     "every contribution and every result that a client gets equals that of a plain loop over the ranks, which has no \
      nodes and never fails. A client that asks for a result later than some task gets a later one",
 );
 
-/// FS12: a recovery repeats few steps.
-pub const FS12: Property = Property::invariant(
+pub(crate) const FS12: Property = Property::invariant(
     "FS12",
     "a recovery loses at most two checkpoint intervals",
     "an epoch goes back by at most two checkpoint intervals from the last training step that any node reached. The \
      limit applies only if no save has failed and one copy of each rank's checkpoints is left in the epoch",
 );
 
-/// FS13: saved means durable on two nodes.
 pub(crate) const FS13: Property = Property::invariant(
     "FS13",
     "saved states are durable on two nodes",
@@ -52,15 +46,13 @@ pub(crate) const FS13: Property = Property::invariant(
      until the node's next epoch",
 );
 
-/// FS14: programs are idle during a recovery.
 pub(crate) const FS14: Property = Property::invariant(
     "FS14",
     "programs are idle during a recovery",
     "a program that is told that an epoch is over contributes nothing until it is restored in a later epoch",
 );
 
-/// FS16: a node accuses others only after a fault.
-pub const FS16: Property = Property::invariant(
+pub(crate) const FS16: Property = Property::invariant(
     "FS16",
     "a node accuses others only after a fault",
     "a node is accused of silence only if the epoch needs it, and if its service, its link to the accuser or the \
@@ -70,7 +62,6 @@ pub const FS16: Property = Property::invariant(
      that `network.loss` has hit count as a fault; duplicates and steps of the wall clock do not",
 );
 
-/// FS19: the job does not abandon a stable state.
 pub(crate) const FS19: Property = Property::invariant(
     "FS19",
     "a stable state is not abandoned",
@@ -80,7 +71,6 @@ pub(crate) const FS19: Property = Property::invariant(
      members have all of its parts. A checkpoint that cannot be read counts as lost only after ten epochs",
 );
 
-/// FS20: each proxy and each library contributes to an epoch in one life only.
 pub(crate) const FS20: Property = Property::invariant(
     "FS20",
     "a restarted proxy or library does not contribute to the same epoch again",
@@ -88,7 +78,6 @@ pub(crate) const FS20: Property = Property::invariant(
      restarted process does not know what its previous life sent",
 );
 
-/// FS21: the job never returns to abandoned work.
 pub(crate) const FS21: Property = Property::invariant(
     "FS21",
     "abandoned work stays abandoned",
@@ -96,7 +85,6 @@ pub(crate) const FS21: Property = Property::invariant(
      never returns to a computation that a later epoch abandoned",
 );
 
-/// FS22: clients get only results that stay.
 pub(crate) const FS22: Property = Property::invariant(
     "FS22",
     "a rollback does not undo results of clients",
@@ -104,7 +92,6 @@ pub(crate) const FS22: Property = Property::invariant(
      of stable states: disks of two nodes have lost checkpoints, or more than ten epochs in a row could not read them",
 );
 
-/// FS23: the log learns only what proxies have reported.
 pub(crate) const FS23: Property = Property::invariant(
     "FS23",
     "reports about an epoch come from that epoch",
@@ -113,14 +100,12 @@ pub(crate) const FS23: Property = Property::invariant(
      epoch on a training step after the task",
 );
 
-/// FS24: nodes keep the checkpoints that the job may have to return to.
 pub(crate) const FS24: Property = Property::invariant(
     "FS24",
     "nodes keep the checkpoints of two stable states",
     "a node deletes or overwrites a checkpoint only after proxies have reported two stable states of later training steps",
 );
 
-/// FS25: one elected director.
 pub(crate) const FS25: Property = Property::invariant(
     "FS25",
     "only the elected director forms epochs",
@@ -128,7 +113,6 @@ pub(crate) const FS25: Property = Property::invariant(
      earlier term than the last",
 );
 
-/// FS26: ranks go where the settings say.
 pub(crate) const FS26: Property = Property::invariant(
     "FS26",
     "the ranks of a lost node go where the settings say",
@@ -137,7 +121,6 @@ pub(crate) const FS26: Property = Property::invariant(
      numbers of ranks differ by at most one, and no member is a spare while another has several",
 );
 
-/// FS27: the log decides the table of epochs.
 pub(crate) const FS27: Property = Property::invariant(
     "FS27",
     "the agreed commands decide the table of epochs",
@@ -145,7 +128,6 @@ pub(crate) const FS27: Property = Property::invariant(
      changes has the same table",
 );
 
-/// FS28: an epoch ends only for a reason.
 pub(crate) const FS28: Property = Property::invariant(
     "FS28",
     "an epoch is replaced only after a fault",
@@ -156,8 +138,7 @@ pub(crate) const FS28: Property = Property::invariant(
      of its members or the keepers of the log, by lost messages, or by a new leader of the log",
 );
 
-/// FL1: the job goes on after the faults.
-pub const FL1: Property = Property::liveness(
+pub(crate) const FL1: Property = Property::liveness(
     "FL1",
     "the job goes on after the faults",
     "once enough nodes are healed, a client gets a result that was not yet computed at that moment. Enough are one \
@@ -169,7 +150,6 @@ pub const FL1: Property = Property::liveness(
      task within this bound; the client also gets the time that it needs to ask",
 );
 
-/// FL2: a job that has shrunk grows again.
 pub(crate) const FL2: Property = Property::liveness(
     "FL2",
     "a job that has shrunk grows again",
@@ -179,7 +159,6 @@ pub(crate) const FL2: Property = Property::liveness(
      1,024 times",
 );
 
-/// FL3: a crash is noticed in time.
 pub(crate) const FL3: Property = Property::liveness(
     "FL3",
     "the crash of a working node is noticed in time",
@@ -188,7 +167,6 @@ pub(crate) const FL3: Property = Property::liveness(
      same time, or if a fault has caused delays in the last 300 beats",
 );
 
-/// FL4: the copies of checkpoints are separated again.
 pub(crate) const FL4: Property = Property::liveness(
     "FL4",
     "the copies of a checkpoint return to different groups",

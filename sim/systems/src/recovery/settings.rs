@@ -297,7 +297,7 @@ impl RecoverySettings {
         let config = Config::new(rules, me, settings, log)
             .map_err(|error| vec![Mistake::new(setting_path(error, self.task), error.to_string())])?
             .with_loss_policy(self.on_loss.into())
-            .with_groups(scenario.cluster.groups.values().map(|nodes| node_set(nodes)).collect())
+            .with_groups(all_groups(scenario))
             .with_usual_delays(usual(&scenario.network.delay), usual(&scenario.disks.sync))
             .with_mean_delay(scenario.network.delay.mean.0)
             .with_library_process();
@@ -497,8 +497,9 @@ impl RecoverySettings {
     }
 }
 
-fn node_set(nodes: &[u8]) -> NodeSet {
-    nodes.iter().copied().map(NodeId).collect()
+pub(super) fn all_groups(scenario: &Scenario) -> Vec<NodeSet> {
+    let groups = scenario.cluster.groups.values();
+    groups.map(|nodes| nodes.iter().copied().map(NodeId).collect()).collect()
 }
 
 /// Returns a limit for the slowest message or sync of a step, on average over many steps. The longest of 63 random

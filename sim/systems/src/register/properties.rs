@@ -2,7 +2,6 @@
 
 use interregnum_sim::check::Property;
 
-/// Clients cannot tell the blocks from a single copy.
 pub(crate) const RI1: Property = Property::invariant(
     "RI1",
     "no read is stale, no acknowledged write is lost",
@@ -10,7 +9,6 @@ pub(crate) const RI1: Property = Property::invariant(
      at any later time, or never (linearizability)",
 );
 
-/// Interrupted writes do not take effect later.
 pub(crate) const RI2: Property = Property::invariant(
     "RI2",
     "an interrupted write does not take effect later",
@@ -33,22 +31,19 @@ pub const RI4: Property = Property::invariant(
      earlier lives",
 );
 
-/// An acknowledged write is on a majority of disks.
-pub const RI5: Property = Property::invariant(
+pub(crate) const RI5: Property = Property::invariant(
     "RI5",
     "an acknowledged write is on a majority of disks",
     "when a write is acknowledged, a majority of bricks has its value, or a newer one, in both copies",
 );
 
-/// Bricks do not return to older data.
 pub(crate) const RI6: Property = Property::invariant(
     "RI6",
     "a brick never returns to older data",
     "a brick never writes a block with older timestamps, ordered or written, than it had in both copies",
 );
 
-/// Bricks keep what they promise in their answers.
-pub const RI7: Property = Property::invariant(
+pub(crate) const RI7: Property = Property::invariant(
     "RI7",
     "a brick keeps what it answers",
     "when a brick answers, the reported timestamps are in both copies, and show whether it accepted the request; a brick \
@@ -56,14 +51,12 @@ pub const RI7: Property = Property::invariant(
      timestamps than before; a coordinator asks to store a value only after a majority has ordered its timestamp",
 );
 
-/// Clients read only what is on a majority of disks.
-pub const RI8: Property = Property::invariant(
+pub(crate) const RI8: Property = Property::invariant(
     "RI8",
     "a value that a client reads is on a majority of disks",
     "when a client gets a value, a majority of bricks has it, or a newer one, in both copies",
 );
 
-/// A power failure or one decayed sector never loses a block.
 pub(crate) const RI9: Property = Property::invariant(
     "RI9",
     "a brick keeps a good copy of each block",
@@ -71,7 +64,6 @@ pub(crate) const RI9: Property = Property::invariant(
      damaged before the brick started, the brick writes that copy first, and before it answers",
 );
 
-/// After the faults, clients are served.
 pub(crate) const V5: Property = Property::liveness(
     "V5",
     "clients are served again after faults",
@@ -80,7 +72,6 @@ pub(crate) const V5: Property = Property::liveness(
      client uses its block",
 );
 
-/// Every call is answered in time.
 pub(crate) const V12: Property = Property::liveness(
     "V12",
     "a coordinator answers every call",

@@ -94,20 +94,6 @@ impl RegisterSettings {
         me: NodeId,
         scenario: &Scenario,
     ) -> Result<Config<R>, Vec<Mistake>> {
-        self.config_with_bricks(self.brick_count(scenario), rules, me, scenario)
-    }
-
-    /// Returns the configuration of one node in a cluster where only the first `bricks` nodes are bricks.
-    ///
-    /// # Errors
-    /// Returns the first mistake in the settings, with its JSON path.
-    pub(crate) fn config_with_bricks<R: Rules>(
-        &self,
-        bricks: u8,
-        rules: R,
-        me: NodeId,
-        scenario: &Scenario,
-    ) -> Result<Config<R>, Vec<Mistake>> {
         let longest_answer = Self::longest_answer_on_fast_clock(scenario);
         if let Some(again) = self.again.filter(|again| again.0 < longest_answer) {
             let message =
@@ -117,7 +103,7 @@ impl RegisterSettings {
         }
         let settings = Settings {
             members: scenario.cluster.nodes,
-            bricks,
+            bricks: self.brick_count(scenario),
             again: self.retry_range(scenario),
             tries: self.tries,
         };

@@ -1,7 +1,7 @@
 //! Each system serves under constant slowness, and a run without service is no pass.
 
 use super::run;
-use crate::support::{from_file, judged, with};
+use crate::support::{from_file, judged, passed, with};
 use interregnum_sim::outcome::Outcome;
 use interregnum_sim::outcome::verdict::Verdict;
 use serde_json::{Value, json};
@@ -144,7 +144,7 @@ fn a_candidate_for_a_role_that_has_a_leader_is_no_outage() {
 fn a_dead_node_keeps_its_role_if_restarted_services_forget_its_silence() {
     let scenario =
         from_file(include_str!("../../../../scenarios/leadership/services-keep-restarting.json"));
-    assert_eq!(judged(&scenario, 1).1.verdict, Verdict::Passed);
+    passed(&scenario, 1);
     let forgetful = with(&scenario, "mutant", json!("leadership/fixed-timing"));
     assert!(judged(&forgetful, 1).1.reasons[0].contains("max_ms_without_leader"));
 }
@@ -180,7 +180,7 @@ fn a_spare_that_returns_replaces_a_stuck_node_at_once() {
 fn a_group_with_all_nodes_does_not_hide_the_racks() {
     let racks = from_file(include_str!("../../../../scenarios/recovery/rack-loss.json"));
     let with_site = with(&racks, "cluster.groups.site", json!(Vec::from_iter(0..9)));
-    assert_eq!(judged(&with_site, 1).1.verdict, Verdict::Passed);
+    passed(&with_site, 1);
 }
 
 #[test]
@@ -218,8 +218,7 @@ fn clients_spread_out_although_their_requests_are_aborted_in_time() {
     let swarm = from_file(include_str!("../../../../scenarios/register/swarm.json"));
     // These seeds draw one block, and disks that stay 130 and 170 ms slower.
     for seed in [0xa54e_9d14_ed43_75a8, 0x1831_f601_1451_24d4] {
-        let (outcome, judgement) = judged(&swarm, seed);
-        assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+        let outcome = passed(&swarm, seed);
         assert!(json!(outcome).to_string().contains("constant slowness"));
     }
 }
@@ -229,8 +228,7 @@ fn clients_spread_out_although_their_requests_are_aborted_in_time() {
 fn an_instance_does_not_sleep_on_after_the_disks_are_fast_again() {
     // With this seed, one instance gives way while its processor has a long timeout, and later instances make that shrink.
     let swarm = from_file(include_str!("../../../../scenarios/disk-paxos/swarm.json"));
-    let (_, judgement) = judged(&swarm, 0x7d7_bfb7_5eeb_523a);
-    assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+    passed(&swarm, 0x7d7_bfb7_5eeb_523a);
 }
 
 #[test]
@@ -238,24 +236,21 @@ fn an_instance_does_not_sleep_on_after_the_disks_are_fast_again() {
 fn instances_with_long_timeouts_do_not_duel_on_slow_disks() {
     // With this seed, earlier faults have made the timeouts of an instance so long that no answer of the slow disks is late.
     let swarm = from_file(include_str!("../../../../scenarios/disk-paxos/swarm.json"));
-    let (_, judgement) = judged(&swarm, 0xaebd_66c7_cede_d0f5);
-    assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+    passed(&swarm, 0xaebd_66c7_cede_d0f5);
 }
 
 #[test]
 #[ignore = "needs several seconds (.ci/run)"]
 fn a_former_leader_learns_of_new_periods_during_a_long_backoff() {
     let swarm = from_file(include_str!("../../../../scenarios/election/swarm-disk-paxos.json"));
-    let (_, judgement) = judged(&swarm, 0x7d7_bfb7_5eeb_4d1a);
-    assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+    passed(&swarm, 0x7d7_bfb7_5eeb_4d1a);
 }
 
 #[test]
 #[ignore = "needs several seconds (.ci/run)"]
 fn two_spares_with_broken_disks_do_not_take_turns() {
     let swarm = from_file(include_str!("../../../../scenarios/recovery/swarm.json"));
-    let (_, judgement) = judged(&swarm, 0xf65d_0125_c2f3_94a0);
-    assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+    passed(&swarm, 0xf65d_0125_c2f3_94a0);
 }
 
 #[test]
@@ -263,8 +258,7 @@ fn two_spares_with_broken_disks_do_not_take_turns() {
 fn a_sound_cluster_is_as_good_as_a_fresh_one_after_a_quiet_period() {
     let swarm = from_file(include_str!("../../../../scenarios/paxos/swarm.json"));
     for seed in [0x2d, 0x5e, 0x6e] {
-        let (outcome, judgement) = judged(&swarm, seed);
-        assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+        let outcome = passed(&swarm, seed);
         assert!(json!(outcome).to_string().contains("one further failover"), "{seed}");
     }
 }

@@ -5,14 +5,11 @@ use interregnum_core::paxos_lease::{
     Ballot, Call, Config, CorrectRules, Fact, LossReason, Message, PaxosLease, Reply, Settings,
     StartNumber, Terms,
 };
-use interregnum_core::{
-    CallId, Deadline, FingerprintHasher, LocalTime, NodeId, Ppm, ProcessId, Span,
-};
 use interregnum_sim::check::leases::LeaseCheck;
-use interregnum_sim::check::{Check, CopyableCheck, Finding, Report, StillCluster};
-use interregnum_sim::cluster::event::{CrashCause, Event, MessageId};
-use interregnum_systems::paxos_lease::internals::BallotCheck;
-use interregnum_systems::paxos_lease::internals::lease_check;
+use interregnum_sim::check::{CopyableCheck, Finding, StillCluster};
+use interregnum_sim::cluster::event::MessageId;
+use interregnum_sim::prelude::*;
+use interregnum_systems::paxos_lease::internals::{BallotCheck, lease_check};
 
 type Machine = PaxosLease<CorrectRules>;
 
@@ -71,6 +68,11 @@ impl<C: Check<Machine>> LeaseScript<C> {
         let to = main(to);
         self.observe(&Event::Sent { id, from, to, message: &message });
         self
+    }
+
+    fn delivered(&mut self, from: u8, to: u8, message: Message) {
+        let id = MessageId(0);
+        self.observe(&Event::Delivered { id, from: main(from), to: main(to), message: &message });
     }
 
     fn wait(&mut self, millis: u64) -> &mut Self {
@@ -253,9 +255,7 @@ fn a_release_ends_one_ballot_only() {
         .gets_lease(1, 0, 1)
         .claims_lease(1, 0, 100);
     script.sent(1, 2, Message::Accepted { ballot: ballot(1, 2) });
-    let id = MessageId(0);
-    let message = &Message::Release { ballot: ballot(1, 2) };
-    script.observe(&Event::Delivered { id, from: main(2), to: main(1), message });
+    script.delivered(2, 1, Message::Release { ballot: ballot(1, 2) });
     assert_eq!(script.acts_for_client(1, 0, false).violation(), None);
     let ballot = ballot(2, 2);
     script.sent(2, 1, prepare(ballot));
@@ -287,11 +287,9 @@ fn a_property_is_exercised_only_if_it_could_be_violated() {
     assert_eq!(exercised(&script), [0, 1, 0], "no other node asks, and none must be silent");
     script.sent(2, 1, prepare(ballot(2, 2))).acts_for_client(1, 0, false);
     assert_eq!(exercised(&script), [1, 2, 0]);
-    let id = MessageId(0);
-    let message = &prepare(ballot(2, 2));
-    script.restarts(1).observe(&Event::Delivered { id, from: main(2), to: main(1), message });
+    script.restarts(1).delivered(2, 1, prepare(ballot(2, 2)));
     assert_eq!(exercised(&script), [1, 2, 1]);
-    script.wait(100).observe(&Event::Delivered { id, from: main(2), to: main(1), message });
+    script.wait(100).delivered(2, 1, prepare(ballot(2, 2)));
     script.sent(1, 2, Message::Promise { ballot: ballot(2, 2), live: None });
     assert_eq!(exercised(&script), [1, 2, 1], "it may answer again");
 }
@@ -352,9 +350,7 @@ fn late_answers_of_paused_nodes_are_not_judged_and_released_leases_are_free() {
     let lost = Fact::Lost { ballot: ballot(1, 0), why: LossReason::Released };
     script.observe(&Event::Fact { process: main(0), fact: &lost });
     script.sent(0, 1, Message::Release { ballot: ballot(1, 0) });
-    let id = MessageId(0);
-    let message = &Message::Release { ballot: ballot(1, 0) };
-    script.observe(&Event::Delivered { id, from: main(0), to: main(1), message });
+    script.delivered(0, 1, Message::Release { ballot: ballot(1, 0) });
     assert_eq!(script.gets_lease(2, 2, 1).claims_lease(2, 2, 100).violation(), None);
 }
 

@@ -197,9 +197,7 @@ fn memory_use_is_bounded() {
         if slot.is_multiple_of(1_000) {
             for node in [0, 1, 2] {
                 script.snapshot(node, slot, &replica).pointer(node, slot, slot - 500);
-                let first = LogSlot(1);
-                let end = LogSlot(slot - 500);
-                script.event(PaxosEvent::Erased { node: NodeId(node), first, end });
+                script.erase(node, 1..slot - 500);
             }
             sizes.push(script.property_judge.slots_kept());
         }

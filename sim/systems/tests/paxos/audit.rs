@@ -1,6 +1,6 @@
 //! Tests that exempt bugs really cannot occur, and that an audit notices planted bugs that are not caught.
 
-use interregnum_paxos::layereds::EXEMPT;
+use interregnum_paxos::internals::EXEMPT;
 use interregnum_paxos::{MUTANTS, register};
 use interregnum_sim::campaign::Seeds;
 use interregnum_sim::campaign::audit::{

@@ -6,10 +6,18 @@ use interregnum_core::NodeId;
 use interregnum_core::consensus::LogSlot;
 use interregnum_core::paxos::record::EntryArea;
 use interregnum_paxos::evidence::PaxosEvent;
-use interregnum_paxos::layereds::DiskPart;
+use interregnum_paxos::internals::DiskPart;
 
 fn store_promise(script: &mut Script, copy: usize, round: u64) {
     script.event(PaxosEvent::DurablePromised { node: NodeId(1), copy, ballot: ballot(round, 0) });
+}
+
+/// Returns a cluster in which both copies of node 1 hold the promise of this round.
+fn with_promise(round: u64) -> Script {
+    let mut script = Script::new();
+    store_promise(&mut script, 0, round);
+    store_promise(&mut script, 1, round);
+    script
 }
 
 fn damage(script: &mut Script, node: u8, part: DiskPart) -> &mut Script {
@@ -23,11 +31,6 @@ fn grant(script: &mut Script, round: u64) {
 /// A power failure destroys a part of `node`'s disk that the node was writing.
 fn tear(script: &mut Script, node: u8, part: DiskPart) -> &mut Script {
     script.event(PaxosEvent::Damaged { node: NodeId(node), part, torn: true })
-}
-
-/// `node` erases its record of slot 1.
-fn erase(script: &mut Script, node: u8) -> &mut Script {
-    script.event(PaxosEvent::Erased { node: NodeId(node), first: LogSlot(1), end: LogSlot(2) })
 }
 
 #[test]
@@ -46,10 +49,7 @@ fn a1_one_copy_may_decay_if_both_hold_the_promise() {
 #[test]
 fn a1_only_a_fault_may_lower_one_copy_of_a_promise() {
     for is_overwritten in [true, false] {
-        let mut script = Script::new();
-        for at in 0..2 {
-            store_promise(&mut script, at, 2);
-        }
+        let mut script = with_promise(2);
         grant(&mut script, 2);
         if is_overwritten {
             store_promise(&mut script, 0, 1);
@@ -67,10 +67,7 @@ fn a1_only_a_fault_may_lower_one_copy_of_a_promise() {
 #[test]
 fn a1_two_torn_copies_are_no_excuse_but_one_torn_and_one_decayed_are() {
     for second_copy_decays in [true, false] {
-        let mut script = Script::new();
-        for at in 0..2 {
-            store_promise(&mut script, at, 2);
-        }
+        let mut script = with_promise(2);
         grant(&mut script, 2);
         tear(&mut script, 1, DiskPart::Promise(0)).assert_ok();
         if second_copy_decays {
@@ -80,10 +77,7 @@ fn a1_two_torn_copies_are_no_excuse_but_one_torn_and_one_decayed_are() {
         }
     }
     // A torn copy that was written again counts like any other.
-    let mut healed = Script::new();
-    for at in 0..2 {
-        store_promise(&mut healed, at, 2);
-    }
+    let mut healed = with_promise(2);
     grant(&mut healed, 2);
     tear(&mut healed, 1, DiskPart::Promise(0)).assert_ok();
     store_promise(&mut healed, 0, 2);
@@ -93,10 +87,7 @@ fn a1_two_torn_copies_are_no_excuse_but_one_torn_and_one_decayed_are() {
 #[test]
 fn a1_a_lost_promise_is_excused_until_a_new_one_is_durable() {
     let without_promise = || {
-        let mut script = Script::new();
-        for at in 0..2 {
-            store_promise(&mut script, at, 2);
-        }
+        let mut script = with_promise(2);
         grant(&mut script, 2);
         damage(&mut script, 1, DiskPart::Promise(0));
         damage(&mut script, 1, DiskPart::Promise(1)).assert_ok();
@@ -132,30 +123,16 @@ fn a1_a_node_that_starts_without_its_promise_takes_no_part() {
         },
     ];
     for part in parts {
-        let mut script = Script::new();
-        for at in 0..2 {
-            store_promise(&mut script, at, 1);
-        }
-        script.event(PaxosEvent::Booted { node: from, incarnation: 1 });
-        let mut well = Script::new();
-        for at in 0..2 {
-            store_promise(&mut well, at, 1);
-        }
-        well.event(PaxosEvent::Booted { node: from, incarnation: 1 });
-        part(&mut well);
+        let booted = |incarnation| PaxosEvent::Booted { node: from, incarnation };
+        let mut well = with_promise(1);
+        part(well.event(booted(1)));
         well.assert_ok();
-        script.event(PaxosEvent::Forgot { node: from });
-        part(&mut script);
+        let mut script = with_promise(1);
+        part(script.event(booted(1)).event(PaxosEvent::Forgot { node: from }));
         script.assert_violated("A1");
         // The next life may be able to read the promise.
-        let mut later = Script::new();
-        for at in 0..2 {
-            store_promise(&mut later, at, 1);
-        }
-        later
-            .event(PaxosEvent::Forgot { node: from })
-            .event(PaxosEvent::Booted { node: from, incarnation: 2 });
-        part(&mut later);
+        let mut later = with_promise(1);
+        part(later.event(PaxosEvent::Forgot { node: from }).event(booted(2)));
         later.assert_ok();
     }
 }
@@ -187,8 +164,7 @@ fn with_slot_1_on_all_disks() -> Script {
 
 /// Nodes 0 and 1 erase slot 1. Too few holders are left, unless node 0 is excused.
 fn erase_on_two_nodes(script: &mut Script, excused: bool) {
-    erase(script, 0);
-    erase(script, 1);
+    script.erase(0, 1..2).erase(1, 1..2);
     if excused { script.assert_ok() } else { script.assert_violated("A3") }
 }
 
@@ -258,12 +234,7 @@ fn a3_a_lost_snapshot_excuses_its_node_from_the_slots_it_covered() {
         if excused {
             erase_on_two_nodes(&mut script, true);
             // The excuse does not cover slots above the snapshot.
-            for node in 0..2 {
-                let first = LogSlot(2);
-                let end = LogSlot(3);
-                script.event(PaxosEvent::Erased { node: NodeId(node), first, end });
-            }
-            script.assert_violated("A3");
+            script.erase(0, 2..3).erase(1, 2..3).assert_violated("A3");
         } else {
             // The other place held no snapshot, so the slot is still covered.
             erase_on_two_nodes(&mut script, true);

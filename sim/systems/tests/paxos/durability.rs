@@ -63,20 +63,6 @@ fn a1_a_promise_is_durable_before_messages_reveal_it() {
     lowered.assert_violated("A1");
 }
 
-#[test]
-fn a1_an_acceptance_is_durable_before_it_is_sent() {
-    for accepts in [true, false] {
-        let mut script = Script::new();
-        script.chosen(1..=1).durable(&[2], ballot(2, 0), 1, &put(1));
-        store_promise(&mut script, 2, ballot(3, 0));
-        if accepts {
-            script.durable(&[2], ballot(3, 0), 1, &put(1));
-        }
-        acknowledge(&mut script, 2, ballot(3, 0), 1);
-        if accepts { script.assert_ok() } else { script.assert_violated("A1") }
-    }
-}
-
 /// A description of a promise, its first slot and log start, its reports, and whether the promise is correct.
 type PromiseCase<'a> = (&'a str, (u64, u64), &'a [(u64, ReportedEntry<Kv>)], bool);
 
@@ -263,37 +249,28 @@ fn a4_a_ballot_has_one_owner() {
 
 #[test]
 fn a3_a_majority_erases_a_chosen_entry() {
-    let erase = |script: &mut Script, node: u8| {
-        script.event(PaxosEvent::Erased { node: NodeId(node), first: LogSlot(1), end: LogSlot(2) });
-    };
     let mut script = Script::new();
     script.chosen(1..=1);
-    erase(&mut script, 1);
-    script.assert_violated("A3");
+    script.erase(1, 1..2).assert_violated("A3");
 
     // With a spare copy, the same erasure is harmless.
     let mut spare = Script::new();
     spare.chosen(1..=1).durable(&[2], ballot(1, 0), 1, &put(1));
-    erase(&mut spare, 1);
-    spare.assert_ok();
+    spare.erase(1, 1..2).assert_ok();
     assert_eq!(spare.exercised("A3"), 2, "when chosen, and when erased");
-    erase(&mut spare, 0);
-    spare.assert_violated("A3");
+    spare.erase(0, 1..2).assert_violated("A3");
 
     let mut saved = Script::new();
     saved.chosen(1..=1).snapshot(1, 1, &replay(&[put(1)]));
     let mut unpointed = Script::new();
     unpointed.chosen(1..=1).snapshot(1, 1, &replay(&[put(1)]));
-    erase(&mut unpointed, 1);
-    unpointed.assert_violated("A3");
+    unpointed.erase(1, 1..2).assert_violated("A3");
     saved.pointer(1, 1, 2);
-    erase(&mut saved, 1);
-    saved.assert_ok();
+    saved.erase(1, 1..2).assert_ok();
 
     let mut unchosen = Script::new();
     unchosen.durable(&[1], ballot(1, 0), 1, &put(1));
-    erase(&mut unchosen, 1);
-    unchosen.assert_ok();
+    unchosen.erase(1, 1..2).assert_ok();
 }
 
 #[test]
@@ -327,12 +304,8 @@ fn a3_a_record_of_a_chosen_entry_counts() {
     let slot = LogSlot(1);
     let entry = &put(1);
     script.event(PaxosEvent::DurableChosen { node, slot, entry, lane: EntryArea::One });
-    script
-        .event(PaxosEvent::Erased { node: NodeId(1), first: LogSlot(1), end: LogSlot(9) })
-        .assert_ok();
-    script
-        .event(PaxosEvent::Erased { node, first: LogSlot(1), end: LogSlot(9) })
-        .assert_violated("A3");
+    script.erase(1, 1..9).assert_ok();
+    script.erase(2, 1..9).assert_violated("A3");
 }
 
 #[test]

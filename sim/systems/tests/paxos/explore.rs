@@ -2,7 +2,7 @@
 
 use crate::support::{decode, scenario_of};
 use interregnum_core::Fingerprint;
-use interregnum_paxos::PaxosSystem;
+use interregnum_paxos::{KvLoad, PaxosSettings, PaxosSystem};
 use interregnum_sim::explore::cluster::{
     ClusterModel, SearchFailure, SearchFunctions, SearchOptions, SearchReport,
 };
@@ -13,11 +13,19 @@ use interregnum_sim::scenario::{Mistake, Scenario};
 use interregnum_sim::system::Setup;
 use serde_json::json;
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 type ClusterSearchResult = SearchResult<SearchStep, SearchFailure>;
 
 fn scenario(nodes: u8) -> Scenario {
     decode(&scenario_of("paxos", &json!({ "cluster": { "nodes": nodes } })))
+}
+
+static SETTINGS: LazyLock<PaxosSettings> = LazyLock::new(PaxosSettings::default);
+static LOAD: LazyLock<KvLoad> = LazyLock::new(KvLoad::default);
+
+fn setup(scenario: &Scenario) -> Setup<'_, PaxosSystem> {
+    Setup { scenario, settings: &SETTINGS, load: &LOAD, mutant: None }
 }
 
 /// Searches Paxos on `nodes` nodes. Returns the result and the fingerprints of all decisions.
@@ -27,10 +35,8 @@ fn search_decisions(
     reductions: Reductions,
 ) -> (ClusterSearchResult, BTreeSet<Fingerprint>) {
     let scenario = scenario(nodes);
-    let settings = Default::default();
-    let load = Default::default();
-    let setup = Setup { scenario: &scenario, settings: &settings, load: &load, mutant: None };
-    let model = ClusterModel::new(&PaxosSystem, setup, bounds, reductions).expect("it can");
+    let model =
+        ClusterModel::new(&PaxosSystem, setup(&scenario), bounds, reductions).expect("it can");
     let pool = rayon::ThreadPoolBuilder::new().num_threads(2).build().expect("threads");
     let mut decided = BTreeSet::new();
     let result = Search::of(&model).breadth_first_with(&pool, |state| {
@@ -93,10 +99,9 @@ fn pauses_and_partitions_add_states_but_no_decisions() {
 /// Returns the mistakes in the bounds of a search of two nodes.
 fn mistakes_in(bounds: SearchBounds) -> Vec<Mistake> {
     let scenario = scenario(2);
-    let settings = Default::default();
-    let load = Default::default();
-    let setup = Setup { scenario: &scenario, settings: &settings, load: &load, mutant: None };
-    ClusterModel::new(&PaxosSystem, setup, bounds, Reductions::ALL).err().unwrap_or_default()
+    ClusterModel::new(&PaxosSystem, setup(&scenario), bounds, Reductions::ALL)
+        .err()
+        .unwrap_or_default()
 }
 
 #[test]
@@ -128,10 +133,8 @@ fn bounds_without_effect_are_refused() {
 fn results_do_not_depend_on_threads_or_search_order() {
     let (nodes, bounds) = SMALL[0];
     let scenario = scenario(nodes);
-    let settings = Default::default();
-    let load = Default::default();
-    let setup = Setup { scenario: &scenario, settings: &settings, load: &load, mutant: None };
-    let model = ClusterModel::new(&PaxosSystem, setup, bounds, Reductions::ALL).expect("it can");
+    let model =
+        ClusterModel::new(&PaxosSystem, setup(&scenario), bounds, Reductions::ALL).expect("it can");
     let depth_first = Search::of(&model).depth_first();
     for threads in [1, 3] {
         let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build().expect("threads");
@@ -146,22 +149,19 @@ fn results_do_not_depend_on_threads_or_search_order() {
 
 /// Searches correct Paxos as the command does.
 fn search_as_command(scenario: &Scenario, bounds: SearchBounds, threads: usize) -> SearchReport {
-    let settings = Default::default();
-    let load = Default::default();
-    let setup = Setup { scenario, settings: &settings, load: &load, mutant: None };
     let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build().expect("threads");
     let explore = ExploreSettings { bounds, ..ExploreSettings::default() };
-    let pool = &pool;
-    let memory_bytes = u64::MAX;
     let options = SearchOptions {
         explore: &explore,
         deep: false,
         decisions: false,
-        memory_bytes,
-        pool,
+        memory_bytes: u64::MAX,
+        pool: &pool,
         watch: &NoWatcher,
     };
-    SearchFunctions::new().explore(&PaxosSystem, setup, options).expect("it can be searched")
+    SearchFunctions::new()
+        .explore(&PaxosSystem, setup(scenario), options)
+        .expect("it can be searched")
 }
 
 fn times_exercised(result: &SearchReport, property: &str) -> u64 {

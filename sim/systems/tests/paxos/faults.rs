@@ -1,6 +1,6 @@
 //! Tests of the nodes, records and clocks that faults hit.
 
-use crate::support::{from_file, judged, run, seeds, with};
+use crate::support::{from_file, judged, passed, run, seeds, with};
 use interregnum_sim::outcome::verdict::Verdict;
 use interregnum_sim::outcome::{Observed, Outcome};
 use serde_json::{Value, json};
@@ -29,9 +29,7 @@ fn rot_of_log_records_spares_the_promise() {
     };
     let outcome = run(&rot("2s", &Value::Null), 1);
     assert!(records(&outcome).contains(&"promise"), "{:?}", outcome.scripted);
-    let (outcome, judgement) = judged(&rot("2s", &json!("log")), 1);
-    assert_eq!(records(&outcome), ["log"]);
-    assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+    assert_eq!(records(&passed(&rot("2s", &json!("log")), 1)), ["log"]);
     // No entry is accepted yet, so there is no log record to damage, and no other record is damaged instead.
     let (outcome, judgement) = judged(&rot("1ms", &json!("log")), 1);
     assert_eq!(records(&outcome), [""; 0]);
@@ -97,9 +95,8 @@ fn a_suspended_machine_does_not_know_that_time_has_passed() {
     };
     let paused = run(&suspend(false), 1);
     assert_eq!(up(&paused)[0], 3_100, "a pause ends when its process crashes");
-    let (suspended, judgement) = judged(&suspend(true), 1);
+    let suspended = passed(&suspend(true), 1);
     assert_eq!(up(&suspended)[0], 5_000, "no process starts on a suspended machine");
-    assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
     assert_eq!(suspended.counts["clock-changed"], 2);
 }
 
@@ -117,9 +114,7 @@ fn stale_reads_of_a_suspended_leader_are_expected_and_found() {
     let mut sound = with(&file, "expect", json!({}));
     sound["faults"][0]["pause"]["clock_stops"] = json!(false);
     sound["beyond"] = json!([]);
-    let (outcome, judgement) = judged(&sound, 0);
-    assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
-    assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+    assert_eq!(passed(&sound, 0).observed, Observed::Held);
 }
 
 /// A node that needs time for each message is slower the more clients there are.

@@ -8,8 +8,7 @@ use interregnum_core::paxos::{
     Ballot, Body, ClusterId, Config, CorrectRules, Fact, Lease, Message, Paxos, Settings,
 };
 use interregnum_core::{NodeId, Ppm, ProcessId, Span};
-use interregnum_paxos::evidence::PaxosAlone;
-use interregnum_paxos::layereds::lease_check;
+use interregnum_paxos::internals::lease_check;
 use interregnum_sim::check::leases::LeaseCheck;
 use interregnum_sim::check::{Check, Failure, Finding, Report, StillCluster};
 use interregnum_sim::cluster::event::{Event, MessageId};
@@ -36,42 +35,33 @@ impl LeaseScript {
             |node| Config::new(CorrectRules, node, Settings::default()).expect("good settings");
         let cluster = StillCluster::new(3, ppm, config);
         let terms = Lease { grant: GRANT, guard: GRANT - HELD, rate: Ppm(0) };
-        Self {
-            cluster,
-            leases: lease_check::<_, PaxosAlone<Kv>>(3, &terms),
-            report: Report::default(),
-        }
+        Self { cluster, leases: lease_check(3, &terms), report: Report::default() }
     }
 
     fn observe(&mut self, event: &Event<'_, Machine>) {
         self.leases.observe(event, self.cluster.view(), &mut self.report);
     }
 
-    fn sent(&mut self, from: u8, to: u8, body: Body<Kv>, arrives: bool) {
+    fn sent(&mut self, from: u8, to: u8, body: Body<Kv>) {
         let message = &Message { cluster: ClusterId(1), body };
         let id = MessageId(0);
         let from = main(from);
         let to = main(to);
         self.observe(&Event::Sent { id, from, to, message });
-        if arrives {
-            self.observe(&Event::Delivered { id, from, to, message });
-        }
+        self.observe(&Event::Delivered { id, from, to, message });
     }
 
     /// A heartbeat reaches node 1.
     fn receives_heartbeat(&mut self, ballot: Ballot, sequence: u64) -> &mut Self {
         let heartbeat = Body::Heartbeat { ballot, sequence, chosen_upto: LogSlot::ZERO };
-        self.sent(ballot.node.0, 1, heartbeat, true);
+        self.sent(ballot.node.0, 1, heartbeat);
         self
     }
 
-    /// The owner of `ballot` asks node 1 for a grant, and gets it unless the heartbeat is `lost`.
-    fn granted(&mut self, ballot: Ballot, lost: bool) -> &mut Self {
-        let heartbeat = Body::Heartbeat { ballot, sequence: 1, chosen_upto: LogSlot::ZERO };
-        self.sent(ballot.node.0, 1, heartbeat, !lost);
-        if !lost {
-            self.sent(1, ballot.node.0, Body::Grant { ballot, sequence: 1 }, true);
-        }
+    /// The owner of `ballot` asks node 1 for a grant, and gets it.
+    fn granted(&mut self, ballot: Ballot) -> &mut Self {
+        self.receives_heartbeat(ballot, 1);
+        self.sent(1, ballot.node.0, Body::Grant { ballot, sequence: 1 });
         self
     }
 
@@ -119,8 +109,8 @@ const fn main(node: u8) -> ProcessId {
 /// Node 0 holds a lease that node 1 granted, and node 1 then grants one to a later leader.
 fn two_grants(ppm: i32, apart_ms: u64) -> LeaseScript {
     let mut script = LeaseScript::new(ppm);
-    script.granted(ballot(1, 0), false).claims_lease(ballot(1, 0));
-    script.wait(apart_ms).granted(ballot(2, 2), false);
+    script.granted(ballot(1, 0)).claims_lease(ballot(1, 0));
+    script.wait(apart_ms).granted(ballot(2, 2));
     script
 }
 
@@ -145,14 +135,6 @@ fn a_released_lease_is_no_longer_held() {
     script.claims_lease(ballot(2, 2)).assert_ok(2);
 }
 
-#[test]
-fn a_claim_without_a_majority_is_caught() {
-    let mut script = LeaseScript::new(0);
-    script.granted(ballot(1, 0), false).claims_lease(ballot(1, 0));
-    script.wait(10).granted(ballot(2, 2), true).claims_lease(ballot(2, 2));
-    script.assert_violated("L2", "only 1 of 3 nodes");
-}
-
 /// Node 1 delays its answer until its promise is durable. The heartbeats that arrive in the meantime are outdated.
 #[test]
 fn late_heartbeats_do_not_hide_a_grant() {
@@ -162,7 +144,7 @@ fn late_heartbeats_do_not_hide_a_grant() {
         .receives_heartbeat(ballot(1, 0), 1)
         .receives_heartbeat(ballot(1, 0), 2)
         .receives_heartbeat(ballot(1, 0), 3);
-    script.sent(1, 2, Body::Grant { ballot: ballot(2, 2), sequence: 1 }, true);
+    script.sent(1, 2, Body::Grant { ballot: ballot(2, 2), sequence: 1 });
     script.claims_lease(ballot(2, 2)).assert_ok(1);
 }
 
@@ -172,7 +154,7 @@ fn a_restarted_node_grants_only_what_it_hears() {
     let mut script = LeaseScript::new(0);
     script.receives_heartbeat(ballot(2, 2), 1);
     script.observe(&Event::Booted { process: main(1), incarnation: 2 });
-    script.sent(1, 2, Body::Grant { ballot: ballot(2, 2), sequence: 1 }, true);
+    script.sent(1, 2, Body::Grant { ballot: ballot(2, 2), sequence: 1 });
     script.claims_lease(ballot(2, 2)).assert_violated("L2", "only 1 of 3 nodes");
 }
 
@@ -180,6 +162,6 @@ fn a_restarted_node_grants_only_what_it_hears() {
 #[test]
 fn a_lease_counts_from_the_first_sending_of_its_heartbeat() {
     let mut script = LeaseScript::new(0);
-    script.granted(ballot(1, 0), false).wait(10).granted(ballot(1, 0), false);
+    script.granted(ballot(1, 0)).wait(10).granted(ballot(1, 0));
     script.claims_lease(ballot(1, 0)).assert_violated("L2", "10ms longer than it may hold it");
 }

@@ -3,7 +3,7 @@
 use super::runs::random_faults;
 use crate::support::{decode, prepare_for, with, with_only_check};
 use interregnum_paxos::PaxosSystem;
-use interregnum_paxos::layereds::SequentialMap;
+use interregnum_paxos::internals::SequentialMap;
 use interregnum_paxos::properties::A9;
 use interregnum_sim::check::linear::CheckerBudget;
 use interregnum_sim::check::{Finding, Linearizability};

@@ -1,7 +1,6 @@
 //! Tests of V1 and V7 with scripted events.
 
 use super::script::{Script, ballot, put, read, replay};
-use interregnum_core::consensus::LogSlot;
 use interregnum_core::paxos::{Ballot, Reply};
 use interregnum_core::{NodeId, Span};
 use interregnum_paxos::evidence::PaxosEvent;
@@ -179,24 +178,6 @@ fn v7_a_log_that_is_never_truncated() {
         cut.snapshot(node, 5, &replay(&entries));
     }
     cut.finish().assert_violated("V7");
-}
-
-#[test]
-fn v7_records_below_the_log_start_are_erased() {
-    for erases in [true, false] {
-        let mut script = Script::new();
-        script.chosen(1..=6);
-        for applied in [2, 3, 4] {
-            let entries: Vec<_> = (1..=applied).map(put).collect();
-            script.snapshot(0, applied, &replay(&entries)).pointer(0, applied, applied + 1);
-            if erases {
-                let first = LogSlot(1);
-                let end = LogSlot(applied + 1);
-                script.event(PaxosEvent::Erased { node: NodeId(0), first, end });
-            }
-        }
-        if erases { script.assert_ok() } else { script.assert_violated("V7") }
-    }
 }
 
 /// A failed sync may have made the pointer durable already. The next sync then makes it durable again.

@@ -1,6 +1,8 @@
 //! Tests of changes of members: the operator, its targets, the calm phase and the reduction.
 
-use crate::support::{decode, from_file, held, judged, mistakes, prepare, scenario_of, with};
+use crate::support::{
+    decode, from_file, held, judged, mistakes, passed, prepare, scenario_of, with,
+};
 use interregnum_sim::campaign::reduction::reduce_run;
 use interregnum_sim::outcome::Observed;
 use interregnum_sim::outcome::verdict::Verdict;
@@ -40,8 +42,7 @@ fn faults_aim_at_the_nodes_and_the_beginning_of_a_change() {
         { "at": "0s", "for": "1s", "when": { "seam": "change" }, "pause": { "target": "added" } },
         { "at": "2s", "for": "1s", "crash": { "target": "removed" } },
     ]);
-    let (outcome, judgement) = judged(&changing(&json!([replacement()]), &faults), 1);
-    assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+    let outcome = passed(&changing(&json!([replacement()]), &faults), 1);
     assert_eq!(outcome.counts["member_changes"], 1);
     let [added, removed] = &outcome.scripted[..] else { panic!("{:?}", outcome.scripted) };
     assert!(added.whom.contains("n3") && added.at_ns == Some(1_000_000_000), "{added:?}");

@@ -4,13 +4,11 @@ use super::script::ballot;
 use interregnum_core::consensus::{ClientId, LogSlot, RequestId};
 use interregnum_core::kv::{Kv, KvQuery};
 use interregnum_core::paxos::{Ballot, Body, Call, ReadMode};
-use interregnum_core::{CallId, NodeId};
-use interregnum_paxos::layereds::{
-    AnswerJudge, MAX_CALLS_PER_CLIENT, MESSAGE_CLASSES, ReportedFacts, message_class,
+use interregnum_paxos::internals::{
+    AnswerJudge, MAX_CALLS_PER_CLIENT, MESSAGE_CLASSES, MissingFactsCheck, message_class,
 };
 use interregnum_sim::check::Finding;
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::Client;
+use interregnum_sim::prelude::*;
 
 #[test]
 fn classes_are_known_by_name() {
@@ -49,10 +47,10 @@ const NOW: TrueTime = TrueTime(7);
 
 #[test]
 fn an_acceptance_needs_a_proposer_that_reported_to_lead() {
-    let mut reports = ReportedFacts::new(3);
+    let mut reports = MissingFactsCheck::new(3);
     reports.on_led(NodeId(1), ballot(2, 1));
     let finding_for_acceptance =
-        |reports: &ReportedFacts, b| reports.on_accepted(NOW, NodeId(0), b).map(|f| f.finding);
+        |reports: &MissingFactsCheck, b| reports.on_accepted(NOW, NodeId(0), b).map(|f| f.finding);
     assert_eq!(finding_for_acceptance(&reports, ballot(2, 1)), None);
     assert_eq!(
         finding_for_acceptance(&reports, ballot(1, 1)),
@@ -70,9 +68,9 @@ fn an_acceptance_needs_a_proposer_that_reported_to_lead() {
 
 #[test]
 fn a_snapshot_needs_a_reported_state() {
-    let mut reports = ReportedFacts::new(3);
+    let mut reports = MissingFactsCheck::new(3);
     reports.on_state(NodeId(1), LogSlot(40));
-    let finding_for_snapshot = |reports: &ReportedFacts, node, slot| {
+    let finding_for_snapshot = |reports: &MissingFactsCheck, node, slot| {
         reports.on_snapshot(NOW, NodeId(node), LogSlot(slot)).map(|failure| failure.finding)
     };
     assert_eq!(finding_for_snapshot(&reports, 1, 40), None);

@@ -3,7 +3,7 @@
 
 use super::recording::CancelledAfter;
 use super::runs::random_faults;
-use crate::support::seeds;
+use crate::support::{from_file, load, seeds};
 use interregnum_paxos::register;
 use interregnum_sim::campaign::reduction::{
     ReducedRun, ReductionError, count_failing_seeds, reduce_run,
@@ -11,24 +11,11 @@ use interregnum_sim::campaign::reduction::{
 use interregnum_sim::check::Finding;
 use interregnum_sim::outcome::verdict::{Verdict, judge};
 use interregnum_sim::outcome::{Observed, Outcome};
-use interregnum_sim::registry::Registry;
-use interregnum_sim::registry::{LoadedScenario, load_scenario};
+use interregnum_sim::registry::LoadedScenario;
 use interregnum_sim::run::monitor::NoMonitor;
 use interregnum_sim::scenario::{self, Scenario};
 use serde_json::{Value, json};
 use std::sync::atomic::AtomicU64;
-
-fn registry() -> Registry {
-    Registry::new().with(register())
-}
-
-fn load(json: &str) -> LoadedScenario {
-    load_scenario(json.as_bytes(), &registry()).unwrap_or_else(|problems| panic!("{problems:#?}"))
-}
-
-fn to_json(scenario: &Scenario) -> String {
-    serde_json::to_string_pretty(scenario).expect("a scenario is JSON")
-}
 
 /// A scenario with random faults and a bug that most seeds reveal.
 fn scenario_with_bug() -> Value {
@@ -46,18 +33,16 @@ fn find_failure(scenario: &LoadedScenario) -> Outcome {
 }
 
 fn reduce(scenario: &LoadedScenario, failed: &Outcome) -> Result<ReducedRun, ReductionError> {
-    let registry = registry();
-    let subject = registry.find("paxos").expect("registered");
-    reduce_run(subject, &scenario.scenario, failed, &NoMonitor)
+    reduce_run(&*register(), &scenario.scenario, failed, &NoMonitor)
 }
 
 #[test]
 fn a_plan_written_out_is_the_same_run() {
-    let scenario = load(&scenario_with_bug().to_string());
+    let scenario = load(&scenario_with_bug());
     for seed in seeds(3) {
         let explicit = scenario.prepared.explicit(seed).expect("every plan can be written out");
         assert!(explicit.chaos.is_none() && explicit.faults.len() > 1, "{seed}");
-        let reloaded = load(&to_json(&explicit));
+        let reloaded = load(&json!(explicit));
         let random_run = scenario.prepared.run(seed);
         let listed_run = reloaded.prepared.run(seed);
         assert_eq!(random_run.fingerprint, listed_run.fingerprint, "seed {seed}");
@@ -72,15 +57,14 @@ fn a_plan_written_out_is_the_same_run() {
 fn a_plan_written_out_excuses_the_same_properties() {
     let mut beyond = random_faults(3);
     beyond["chaos"] = json!({ "for": "5s", "limits": "beyond", "kinds": ["clock-rate", "pause"] });
-    let scenario = load(&beyond.to_string());
+    let scenario = load(&beyond);
     let verdicts = |outcome: &Outcome| {
         let properties = outcome.properties.iter();
         properties.map(|property| (property.id.clone(), property.verdict)).collect::<Vec<_>>()
     };
     let mut excused = 0;
     for seed in 0..6 {
-        let reloaded =
-            load(&to_json(&scenario.prepared.explicit(seed).expect("it can be written")));
+        let reloaded = load(&json!(scenario.prepared.explicit(seed).expect("it can be written")));
         let random_run = scenario.prepared.run(seed);
         let listed_run = reloaded.prepared.run(seed);
         assert_eq!(verdicts(&random_run), verdicts(&listed_run), "seed {seed}");
@@ -96,7 +80,7 @@ fn a_plan_written_out_excuses_the_same_properties() {
 fn a_failing_run_is_reduced_to_a_file_that_still_fails() {
     let mut scenario = scenario_with_bug();
     scenario["cluster"]["nodes"] = json!(5);
-    let scenario = load(&scenario.to_string());
+    let scenario = load(&scenario);
     let failed = find_failure(&scenario);
     let reduced = reduce(&scenario, &failed).expect("it can be reduced");
     let left = reduced.scenario.faults.len();
@@ -108,7 +92,7 @@ fn a_failing_run_is_reduced_to_a_file_that_still_fails() {
     assert_eq!(reduced.scenario.cluster.nodes, 3);
     assert!(reduced.scenario.faults.iter().all(|fault| fault.dice.is_some()));
 
-    let reloaded = load(&to_json(&reduced.scenario));
+    let reloaded = load(&json!(reduced.scenario));
     let outcome = reloaded.prepared.run(reduced.scenario.seed.expect("it names its seed").0);
     let name = |outcome: &Outcome| outcome.violation.as_ref().map(|v| v.invariant.clone());
     assert!(name(&outcome).is_some() && name(&outcome) == name(&failed));
@@ -128,13 +112,13 @@ fn listed_faults_and_settings_that_are_not_needed_go_and_the_result_is_repeatabl
             { "at": "2ms", "for": "2s", "pause": { "target": { "fault": 1 } } },
         ],
     });
-    let scenario = load(&scenario.to_string());
+    let scenario = load(&scenario);
     let failed = find_failure(&scenario);
     let reduced = reduce(&scenario, &failed).expect("it can be reduced");
     let Scenario { faults, cluster, network, clocks, .. } = &reduced.scenario;
     assert_eq!((faults.len(), cluster.nodes, network.loss.as_ppm(), clocks.rate_ppm), (0, 3, 0, 0));
     let again = reduce(&scenario, &failed).expect("it can be reduced");
-    assert_eq!(to_json(&again.scenario), to_json(&reduced.scenario));
+    assert_eq!(json!(again.scenario), json!(reduced.scenario));
 
     let count = |reduced: &ReducedRun| {
         let seeds = count_failing_seeds(&*register(), reduced, &NoMonitor);
@@ -147,7 +131,7 @@ fn listed_faults_and_settings_that_are_not_needed_go_and_the_result_is_repeatabl
 
 #[test]
 fn a_cancelled_reduction_says_so_and_has_no_fault_after_the_failure() {
-    let scenario = load(&scenario_with_bug().to_string());
+    let scenario = load(&scenario_with_bug());
     let failed = find_failure(&scenario);
     let cancelled = |after| {
         reduce_run(
@@ -169,12 +153,10 @@ fn a_cancelled_reduction_says_so_and_has_no_fault_after_the_failure() {
 #[test]
 #[ignore = "needs several seconds (.ci/run)"]
 fn a_stall_is_shortened() {
-    let mut scenario: Value = serde_json::from_str(include_str!(
-        "../../../../scenarios/audit/paxos/host-fires-timers-early.json"
-    ))
-    .expect("JSON");
+    let mut scenario =
+        from_file(include_str!("../../../../scenarios/audit/paxos/host-fires-timers-early.json"));
     scenario["duration"] = json!("40s");
-    let scenario = load(&scenario.to_string());
+    let scenario = load(&scenario);
     let failed = scenario.prepared.run(1);
     assert_eq!(failed.observed, Observed::Stalled);
     let reduced = reduce(&scenario, &failed).expect("it can be reduced");
@@ -191,30 +173,30 @@ fn a_stall_is_shortened() {
 #[ignore = "needs several seconds (.ci/run)"]
 fn a_stall_in_the_calm_phase_names_the_healed_nodes() {
     let json = include_str!("../../../../scenarios/audit/paxos/never-abdicates.json");
-    let scenario = load(json);
+    let scenario = load(&from_file(json));
     let failed = scenario.prepared.run(8);
     assert_eq!(failed.observed, Observed::Stalled);
     let ReducedRun { scenario: file, outcome, .. } =
         reduce(&scenario, &failed).expect("it can be reduced");
     let seed = file.seed.expect("it names its seed").0;
-    assert_eq!(load(&to_json(&file)).prepared.run(seed).fingerprint, outcome.fingerprint);
+    assert_eq!(load(&json!(file)).prepared.run(seed).fingerprint, outcome.fingerprint);
     let healed = file.calm.healed.clone().expect("it names the healed nodes");
     assert!(file.why.contains(" The calm phase heals "), "{}", file.why);
     // The file names the healed nodes, so the failure no longer depends on the seed alone.
     let mut other = file;
     other.calm.healed = Some((0..other.cluster.nodes).collect());
     other.calm.hub = None;
-    let healthy = load(&to_json(&other)).prepared.run(seed);
+    let healthy = load(&json!(other)).prepared.run(seed);
     assert_eq!(healthy.observed, Observed::Held, "{healed:?}");
 }
 
 #[test]
 fn runs_that_do_not_fail_again_are_not_reduced() {
     // The second failure is forged, so it cannot be reproduced.
-    let scenario = load(&random_faults(3).to_string());
+    let scenario = load(&random_faults(3));
     let held = scenario.prepared.run(1);
     assert_eq!(reduce(&scenario, &held).err(), Some(ReductionError::NothingFailed));
-    let forged = find_failure(&load(&scenario_with_bug().to_string()));
+    let forged = find_failure(&load(&scenario_with_bug()));
     let forged = Outcome { seed: 1, ..forged };
     assert_eq!(reduce(&scenario, &forged).err(), Some(ReductionError::Differs));
 }

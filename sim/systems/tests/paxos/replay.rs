@@ -267,7 +267,6 @@ fn a9_a_read_through_the_log_has_a_slot_of_its_own() {
 
 #[test]
 fn snapshots_taken_and_installed_are_counted_separately() {
-    use interregnum_core::paxos::Snapshot;
     let replica = replay(&[put(1)]);
     let mut script = Script::new();
     script.chosen(1..=1).snapshot(0, 1, &replica);

@@ -4,15 +4,12 @@ use interregnum_core::consensus::{ClientId, LogEntry, LogSlot, Operation, Replic
 use interregnum_core::kv::{Kv, KvCommand, KvOutput, KvQuery};
 use interregnum_core::paxos::record::EntryArea;
 use interregnum_core::paxos::{Ballot, Batch, Call, Promise, ReadMode, Reply, Snapshot};
-use interregnum_core::{CallId, NodeId, NodeSet, Span};
-use interregnum_paxos::CatchUpBounds;
-use interregnum_paxos::LivenessBounds;
 use interregnum_paxos::evidence::PaxosEvent;
-use interregnum_paxos::layereds::PropertyJudge;
+use interregnum_paxos::internals::PropertyJudge;
+use interregnum_paxos::{CatchUpBounds, LivenessBounds};
 use interregnum_sim::check::Finding;
-use interregnum_sim::check::{Failure, Report};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::Client;
+use interregnum_sim::prelude::*;
+use std::ops::{Range, RangeInclusive};
 
 /// Events in a cluster of three nodes, one millisecond apart.
 pub(super) struct Script {
@@ -24,7 +21,7 @@ pub(super) struct Script {
     pub(super) next_snapshot_places: [usize; 3],
 }
 
-pub(super) const BOUNDS: LivenessBounds = LivenessBounds {
+const BOUNDS: LivenessBounds = LivenessBounds {
     leader: Span::millis(100),
     patience: Span::millis(100),
     clients: 2,
@@ -63,12 +60,10 @@ pub(super) fn read(as_of: u64, output: Option<u64>) -> Reply<Kv> {
 
 impl Script {
     pub(super) fn new() -> Self {
-        let property_judge = PropertyJudge::new(3, BOUNDS);
-        let report = Report::default();
         Self {
-            property_judge,
+            property_judge: PropertyJudge::new(3, BOUNDS),
             now: TrueTime::ZERO,
-            report,
+            report: Report::default(),
             call_counts: [0; 2],
             next_snapshot_places: [0; 3],
         }
@@ -120,7 +115,7 @@ impl Script {
     }
 
     /// These requests are chosen in ballot 1, one in the slot of the same number.
-    pub(super) fn chosen(&mut self, puts: std::ops::RangeInclusive<u64>) -> &mut Self {
+    pub(super) fn chosen(&mut self, puts: RangeInclusive<u64>) -> &mut Self {
         for request in puts {
             self.durable(&[0, 1], ballot(1, 0), request, &put(request));
         }
@@ -129,6 +124,12 @@ impl Script {
 
     pub(super) fn claim_upto(&mut self, node: u8, upto: u64) -> &mut Self {
         self.event(PaxosEvent::ClaimedUpto { from: NodeId(node), upto: LogSlot(upto) })
+    }
+
+    /// `node` erases its records of these slots.
+    pub(super) fn erase(&mut self, node: u8, slots: Range<u64>) -> &mut Self {
+        let first = LogSlot(slots.start);
+        self.event(PaxosEvent::Erased { node: NodeId(node), first, end: LogSlot(slots.end) })
     }
 
     /// Node 2 sends a promise that is on its disk.

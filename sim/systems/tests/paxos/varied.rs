@@ -1,21 +1,14 @@
 //! Tests of the settings that a seed chooses at random.
 
-use crate::support::seeds;
-use interregnum_paxos::register;
-use interregnum_sim::registry::{LoadedScenario, Registry, load_scenario};
-use serde_json::{Value, json};
+use crate::support::{from_file, load, seeds};
+use serde_json::json;
 use std::collections::BTreeSet;
-
-fn load(text: &str) -> LoadedScenario {
-    let registry = Registry::new().with(register());
-    load_scenario(text.as_bytes(), &registry).unwrap_or_else(|problems| panic!("{problems:#?}"))
-}
 
 const SWARM: &str = include_str!("../../../../scenarios/paxos/swarm.json");
 
 #[test]
 fn settings_differ_from_seed_to_seed() {
-    let swarm = load(SWARM);
+    let swarm = load(&from_file(SWARM));
     let mut nodes = BTreeSet::new();
     let mut leases = 0;
     for seed in 0..200 {
@@ -29,10 +22,10 @@ fn settings_differ_from_seed_to_seed() {
 
 #[test]
 fn a_run_with_written_out_settings_is_the_same() {
-    let swarm = load(SWARM);
+    let swarm = load(&from_file(SWARM));
     for seed in seeds(3) {
         let explicit = swarm.prepared.explicit(seed).expect("every plan can be written out");
-        let reloaded = load(&serde_json::to_string(&explicit).expect("a scenario is JSON"));
+        let reloaded = load(&json!(explicit));
         let random_run = swarm.prepared.run(seed);
         let listed_run = reloaded.prepared.run(seed);
         assert_eq!(random_run.fingerprint, listed_run.fingerprint, "seed {seed}");
@@ -43,11 +36,11 @@ fn a_run_with_written_out_settings_is_the_same() {
 
 #[test]
 fn settings_in_the_file_are_not_random() {
-    let mut scenario: Value = serde_json::from_str(SWARM).expect("JSON");
+    let mut scenario = from_file(SWARM);
     scenario["settings"] = json!({ "snapshot_every": 17 });
     scenario["cluster"] = json!({ "nodes": 3 });
     scenario["clocks"] = json!({ "rate_ppm": 1500 });
-    let swarm = load(&scenario.to_string());
+    let swarm = load(&scenario);
     for seed in 0..20 {
         let explicit = swarm.prepared.explicit(seed).expect("every plan can be written out");
         assert_eq!(explicit.settings["snapshot_every"], json!(17));

@@ -2,14 +2,9 @@
 
 use super::runs::scenario;
 use crate::support::{inner, prepare_for};
-use interregnum_core::Span;
 use interregnum_core::recovery::{Config, LIBRARY, Recovery};
-use interregnum_sim::check::{Check, Property, View};
-use interregnum_sim::cluster::Deployment;
 use interregnum_sim::outcome::Observed;
-use interregnum_sim::registry::register;
-use interregnum_sim::scenario::Mistake;
-use interregnum_sim::system::{Description, Setup, SufficientSets, System, Tolerance, Workload};
+use interregnum_sim::prelude::*;
 use interregnum_systems::recovery::{Planted, RecoverySettings, RecoverySystem, ResultLoad};
 use serde_json::json;
 

@@ -8,65 +8,38 @@
 //! This check is separate from the judge because it needs only durable records and facts. It therefore adds no cost to
 //! messages. It has no property of its own and reports failures of the judge's properties.
 
-use crate::evidence::{PaxosEvent, PaxosLayer, decode};
+use crate::evidence::{LogMachine, PaxosEvent, decode};
 use crate::properties::{A2, A7};
 use interregnum_core::consensus::LogSlot;
 use interregnum_core::paxos::{Ballot, Record};
-use interregnum_core::{FingerprintHasher, Machine, NodeId, StableHash};
-use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
-use std::marker::PhantomData;
+use interregnum_sim::check::CopyableCheck;
+use interregnum_sim::prelude::*;
 
-/// Compares durable records with earlier reports, in the Paxos layer `L` of machines `M`.
-pub(crate) struct MissingFactsCheck<M: Machine, L: PaxosLayer<M>> {
-    reported_facts: ReportedFacts,
-    layer: PhantomData<fn() -> (M, L)>,
-}
-
-/// The latest reports of each node. A node's ballots and states only grow, so its latest report covers the others.
+/// Compares durable records with earlier reports. A node's ballots and states only grow, so its latest report covers the
+/// others.
 #[derive(Clone, Debug, StableHash)]
-pub struct ReportedFacts {
+pub struct MissingFactsCheck {
     /// The highest ballot in which each node reported to lead.
     led_ballots: Vec<Ballot>,
     /// The last slot after which each node reported its state.
     states_reported_upto: Vec<LogSlot>,
 }
 
-impl<M: Machine, L: PaxosLayer<M>> MissingFactsCheck<M, L> {
-    /// Returns the check for a cluster of `members` nodes.
-    pub(crate) fn new(members: u8) -> Self {
-        Self { reported_facts: ReportedFacts::new(members), layer: PhantomData }
-    }
-}
-
-impl<M: Machine, L: PaxosLayer<M>> Clone for MissingFactsCheck<M, L> {
-    fn clone(&self) -> Self {
-        Self { reported_facts: self.reported_facts.clone(), layer: PhantomData }
-    }
-}
-
-impl<M: Machine, L: PaxosLayer<M>> StableHash for MissingFactsCheck<M, L> {
-    fn fold(&self, into: &mut FingerprintHasher) {
-        self.reported_facts.fold(into);
-    }
-}
-
-impl<M: Machine, L: PaxosLayer<M>> Check<M> for MissingFactsCheck<M, L> {
+impl<M: LogMachine> Check<M> for MissingFactsCheck {
     fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<M>>> {
         Some(self)
     }
 
     fn interest(&self) -> EventKinds {
-        EventKinds::of(&[EventKind::Durable, EventKind::Fact])
+        Self::EVENTS
     }
 
     #[inline]
     fn observe(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
         // Most events are acceptances in a ballot whose owner has reported to lead.
         if let Event::Durable { record, .. } = event
-            && let Some(Record::Accepted { ballot, .. }) = L::record(record)
-            && self.reported_facts.led_ballots.get(ballot.node.index()) == Some(ballot)
+            && let Some(Record::Accepted { ballot, .. }) = M::log_record(record)
+            && self.led_ballots.get(ballot.node.index()) == Some(ballot)
         {
             return;
         }
@@ -78,39 +51,44 @@ impl<M: Machine, L: PaxosLayer<M>> Check<M> for MissingFactsCheck<M, L> {
     }
 }
 
-impl<M: Machine, L: PaxosLayer<M>> MissingFactsCheck<M, L> {
-    #[inline(never)]
-    fn decode_and_judge(&mut self, event: &Event<'_, M>, view: View<'_, M>, report: &mut Report) {
-        let failure = match decode::<M, L>(event) {
-            Some(PaxosEvent::Led { node, ballot }) => {
-                self.reported_facts.on_led(node, ballot);
-                None
-            }
-            Some(PaxosEvent::StateTold { node, applied, .. }) => {
-                self.reported_facts.on_state(node, applied);
-                None
-            }
-            Some(PaxosEvent::DurableAccepted { node, ballot, .. }) => {
-                self.reported_facts.on_accepted(view.now(), node, ballot)
-            }
-            Some(PaxosEvent::DurableSnapshot { node, snapshot, .. }) => {
-                self.reported_facts.on_snapshot(view.now(), node, snapshot.applied)
-            }
-            _ => None,
-        };
-        if let Some(failure) = failure {
-            report.fail(failure);
-        }
-    }
-}
+impl MissingFactsCheck {
+    pub(crate) const EVENTS: EventKinds = EventKinds::of(&[EventKind::Durable, EventKind::Fact]);
 
-impl ReportedFacts {
-    /// Returns an empty list of reports for `members` nodes.
+    /// Returns the check for a cluster of `members` nodes.
     pub fn new(members: u8) -> Self {
         let members = usize::from(members);
         Self {
             led_ballots: vec![Ballot::NONE; members],
             states_reported_upto: vec![LogSlot::ZERO; members],
+        }
+    }
+
+    #[inline(never)]
+    fn decode_and_judge<M: LogMachine>(
+        &mut self,
+        event: &Event<'_, M>,
+        view: View<'_, M>,
+        report: &mut Report,
+    ) {
+        let failure = match decode(event) {
+            Some(PaxosEvent::Led { node, ballot }) => {
+                self.on_led(node, ballot);
+                None
+            }
+            Some(PaxosEvent::StateTold { node, applied, .. }) => {
+                self.on_state(node, applied);
+                None
+            }
+            Some(PaxosEvent::DurableAccepted { node, ballot, .. }) => {
+                self.on_accepted(view.now(), node, ballot)
+            }
+            Some(PaxosEvent::DurableSnapshot { node, snapshot, .. }) => {
+                self.on_snapshot(view.now(), node, snapshot.applied)
+            }
+            _ => None,
+        };
+        if let Some(failure) = failure {
+            report.fail(failure);
         }
     }
 

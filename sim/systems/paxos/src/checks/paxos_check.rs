@@ -4,35 +4,29 @@
 //! reports. Its state fingerprints are compared with the snapshots on its disk.
 
 use super::missing_facts::MissingFactsCheck;
-use super::property_judge::PropertyJudge;
-use super::property_judge::{Acceptance, Proposal};
+use super::property_judge::{Acceptance, PropertyJudge, Proposal};
 use super::uncounted_acceptances::UncountedAcceptances;
-use crate::bounds::LivenessBounds;
 use crate::checks::safety::leases::{lease_check, lease_parameters};
-use crate::evidence::{DISK_KINDS, KINDS, PaxosEvent, PaxosLayer, area_of, decode};
+use crate::evidence::{DISK_KINDS, KINDS, LogMachine, PaxosEvent, area_of, decode};
 use crate::faults::damage::{DiskReliability, has_lost_memory};
 use crate::settings::PaxosSettings;
 use crate::workload::KvLoad;
 use interregnum_core::paxos::{Ballot, Body, Config, Record, record};
-use interregnum_core::{FingerprintHasher, Machine, ProcessId, StableHash, Volume};
+use interregnum_sim::check::CopyableCheck;
 use interregnum_sim::check::leases::LeaseCheck;
 use interregnum_sim::check::progress::LEADER;
-use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKinds};
+use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
-use std::fmt;
-use std::marker::PhantomData;
 
 /// All checks of one log with fixed members: the whole of Paxos, or one of its eras.
 #[derive(Clone)]
-pub(crate) struct LogChecks<M: Machine, L: PaxosLayer<M>> {
-    pub(crate) paxos: PaxosCheck<M, L>,
-    pub(crate) facts: MissingFactsCheck<M, L>,
+pub(crate) struct LogChecks<M: LogMachine> {
+    pub(crate) paxos: PaxosCheck<M>,
+    pub(crate) facts: MissingFactsCheck,
     pub(crate) leases: Option<LeaseCheck<M, Ballot>>,
 }
 
-impl<R, M: Machine<Config = Config<R>>, L: PaxosLayer<M>> LogChecks<M, L> {
+impl<R, M: LogMachine<Config = Config<R>>> LogChecks<M> {
     /// A layer of another system has no `load`.
     pub(crate) fn new(
         settings: &PaxosSettings,
@@ -44,10 +38,15 @@ impl<R, M: Machine<Config = Config<R>>, L: PaxosLayer<M>> LogChecks<M, L> {
             Some(load) => (settings.bounds(load, scenario), settings.may_overload(load, scenario)),
             None => (settings.bounds_without_clients(scenario), false),
         };
-        let mut paxos = PaxosCheck::new(node_count, bounds, DiskReliability::of(scenario));
+        let mut paxos = PaxosCheck::<M> {
+            property_judge: PropertyJudge::new(node_count, bounds),
+            uncounted_acceptances: UncountedAcceptances::new(),
+            disk_reliability: DiskReliability::of(scenario),
+            is_searched: false,
+        };
         paxos.property_judge.set_may_overload(may_overload);
         let leases = settings.lease().map(|lease| {
-            lease_check::<M, L>(node_count, &lease)
+            lease_check::<M>(node_count, &lease)
                 .with_parameters_of(|config| config.settings().lease.as_ref().map(lease_parameters))
         });
         Self { paxos, facts: MissingFactsCheck::new(node_count), leases }
@@ -61,29 +60,17 @@ impl<R, M: Machine<Config = Config<R>>, L: PaxosLayer<M>> LogChecks<M, L> {
     }
 }
 
-/// Judges the Paxos layer `L` of machines `M`.
-pub struct PaxosCheck<M: Machine, L: PaxosLayer<M>> {
-    pub(crate) property_judge: PropertyJudge<L::App>,
-    uncounted_acceptances: UncountedAcceptances<L::App>,
+/// Judges the log of machines `M`.
+#[derive(Clone)]
+pub(crate) struct PaxosCheck<M: LogMachine> {
+    pub(crate) property_judge: PropertyJudge<M::App>,
+    uncounted_acceptances: UncountedAcceptances<M::App>,
     disk_reliability: DiskReliability,
-    layer: PhantomData<fn() -> (M, L)>,
     /// True in a search. It finishes the checks after each answer, and reports a failure that was held back itself.
     is_searched: bool,
 }
 
-impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
-    /// Returns the check for a cluster of `members` nodes.
-    #[must_use]
-    pub fn new(members: u8, bounds: LivenessBounds, disk_reliability: DiskReliability) -> Self {
-        Self {
-            property_judge: PropertyJudge::new(members, bounds),
-            uncounted_acceptances: UncountedAcceptances::new(),
-            disk_reliability,
-            layer: PhantomData,
-            is_searched: false,
-        }
-    }
-
+impl<M: LogMachine> PaxosCheck<M> {
     /// Judges an event of a node whose log is on `volume`. The event itself must name volume 0.
     #[inline]
     pub(crate) fn observe_on(
@@ -105,23 +92,21 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
     pub(crate) fn judge(&mut self, event: &Event<'_, M>, now: TrueTime, report: &mut Report) {
         let judge = &mut self.property_judge;
         match *event {
-            Event::Sent { from, message, .. } => match L::message(message).map(|sent| &sent.body) {
-                Some(&Body::Accept { ballot, slot, ref entry, chosen_upto }) => {
-                    judge.on_accept(
-                        now,
-                        from.node,
-                        Proposal { ballot, slot, entry },
-                        chosen_upto,
-                        report,
-                    );
+            Event::Sent { from, message, .. } => {
+                match M::log_message(message).map(|sent| &sent.body) {
+                    Some(&Body::Accept { ballot, slot, ref entry, chosen_upto }) => {
+                        let proposal = Proposal { ballot, slot, entry };
+                        judge.on_accept(now, from.node, proposal, chosen_upto, report);
+                    }
+                    Some(&Body::Accepted { ballot, slot }) => {
+                        judge.on_acknowledged(now, from.node, ballot, slot, report);
+                    }
+                    _ => self.decode_and_judge(event, now, report),
                 }
-                Some(&Body::Accepted { ballot, slot }) => {
-                    judge.on_acknowledged(now, from.node, ballot, slot, report);
-                }
-                _ => self.decode_and_judge(event, now, report),
-            },
+            }
             Event::Durable { node, at, record, .. }
-                if let Some(&Record::Accepted { slot, ballot, ref entry }) = L::record(record)
+                if let Some(&Record::Accepted { slot, ballot, ref entry }) =
+                    M::log_record(record)
                     && let Some(area) = area_of(at.slot, slot) =>
             {
                 judge.on_accepted(now, Acceptance { node, ballot, slot, entry, area }, report);
@@ -148,7 +133,7 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
         if let Event::Erased { node, volume: record::VOLUME, slots, .. } = *event {
             self.property_judge.judge_erased_places(now, node, slots);
         }
-        if let Some(paxos_event) = decode::<M, L>(event) {
+        if let Some(paxos_event) = decode(event) {
             self.property_judge.observe(now, &paxos_event, report);
         }
     }
@@ -165,19 +150,14 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
         volume: Volume,
         report: &mut Report,
     ) -> bool {
-        if self.uncounted_acceptances.track::<M, L>(
-            event,
-            view.now(),
-            &mut self.property_judge,
-            report,
-        ) {
+        if self.uncounted_acceptances.track(event, view.now(), &mut self.property_judge, report) {
             return true;
         }
         let Event::Booted { process: ProcessId { node, .. }, .. } = *event else { return false };
         if !has_lost_memory(view, node, volume) {
             return false;
         }
-        let booted = decode::<M, L>(event);
+        let booted = decode(event);
         for paxos_event in booted.into_iter().chain([PaxosEvent::Forgot { node }]) {
             self.property_judge.observe(view.now(), &paxos_event, report);
         }
@@ -185,25 +165,7 @@ impl<M: Machine, L: PaxosLayer<M>> PaxosCheck<M, L> {
     }
 }
 
-impl<M: Machine, L: PaxosLayer<M>> fmt::Debug for PaxosCheck<M, L> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.property_judge.fmt(f)
-    }
-}
-
-impl<M: Machine, L: PaxosLayer<M>> Clone for PaxosCheck<M, L> {
-    fn clone(&self) -> Self {
-        Self {
-            property_judge: self.property_judge.clone(),
-            uncounted_acceptances: self.uncounted_acceptances.clone(),
-            disk_reliability: self.disk_reliability,
-            is_searched: self.is_searched,
-            layer: PhantomData,
-        }
-    }
-}
-
-impl<M: Machine, L: PaxosLayer<M>> StableHash for PaxosCheck<M, L> {
+impl<M: LogMachine> StableHash for PaxosCheck<M> {
     fn fold(&self, into: &mut FingerprintHasher) {
         self.property_judge.fold(into);
         self.uncounted_acceptances.fold(into);
@@ -212,7 +174,7 @@ impl<M: Machine, L: PaxosLayer<M>> StableHash for PaxosCheck<M, L> {
     }
 }
 
-impl<M: Machine, L: PaxosLayer<M>> Check<M> for PaxosCheck<M, L> {
+impl<M: LogMachine> Check<M> for PaxosCheck<M> {
     fn branching(self: Box<Self>) -> Option<Box<dyn CopyableCheck<M>>> {
         Some(Box::new(Self { is_searched: true, ..*self }))
     }

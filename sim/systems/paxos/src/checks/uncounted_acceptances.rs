@@ -27,13 +27,11 @@
 
 use super::property_judge::PropertyJudge;
 use crate::checks::safety::acceptors::AcceptorJudge;
-use crate::evidence::{PaxosEvent, PaxosLayer, area_of};
+use crate::evidence::{LogMachine, PaxosEvent, area_of};
 use interregnum_core::consensus::{App, LogEntry, LogSlot};
 use interregnum_core::paxos::{Ballot, Record};
-use interregnum_core::{DiskPlace, Machine, NodeId, StableHash};
-use interregnum_sim::check::Report;
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{DiskResult, Event};
+use interregnum_sim::cluster::event::DiskResult;
+use interregnum_sim::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The durable acceptances that do not count yet.
@@ -68,25 +66,6 @@ impl<A: App> UncountedAcceptances<A> {
             stale: BTreeSet::new(),
             being_written: BTreeMap::new(),
         }
-    }
-
-    /// Adds an acceptance that became durable at a place on `node`'s disk.
-    fn add(
-        &mut self,
-        node: NodeId,
-        at: DiskPlace,
-        ballot: Ballot,
-        slot: LogSlot,
-        entry: &LogEntry<A>,
-    ) {
-        self.acceptances.push(Acceptance {
-            node,
-            at,
-            slot,
-            ballot,
-            entry: entry.clone(),
-            is_damaged: false,
-        });
     }
 
     /// Marks the acceptance at a place as damaged, or all acceptances of `node` if `at` is `None`.
@@ -153,7 +132,7 @@ impl<A: App> UncountedAcceptances<A> {
 
     /// Keeps a durable acceptance until it counts, and drops it if it never will. Returns true if the event needs no
     /// further judging.
-    pub(crate) fn track<M: Machine, L: PaxosLayer<M, App = A>>(
+    pub(crate) fn track<M: LogMachine<App = A>>(
         &mut self,
         event: &Event<'_, M>,
         now: TrueTime,
@@ -162,11 +141,10 @@ impl<A: App> UncountedAcceptances<A> {
     ) -> bool {
         match *event {
             Event::Durable { node, at, record, .. } => {
-                let Some(Record::Accepted { slot, ballot, entry }) = L::record(record) else {
+                let Some(&Record::Accepted { slot, ballot, ref entry }) = M::log_record(record)
+                else {
                     return false;
                 };
-                let slot = *slot;
-                let ballot = *ballot;
                 let Some(area) = area_of(at.slot, slot) else { return false };
                 let being_written = &mut self.being_written;
                 if being_written.get(&(node, at)) == Some(&ballot) {
@@ -174,7 +152,15 @@ impl<A: App> UncountedAcceptances<A> {
                 }
                 // An old acceptance that a node finds late and copies is no newer than the original.
                 if !property_judge.acceptors.has_promised_above(node, ballot) {
-                    self.add(node, at, ballot, slot, entry);
+                    let entry = entry.clone();
+                    self.acceptances.push(Acceptance {
+                        node,
+                        at,
+                        slot,
+                        ballot,
+                        entry,
+                        is_damaged: false,
+                    });
                 }
                 let stored = PaxosEvent::Stored { node, ballot, slot, entry, lane: area };
                 property_judge.observe(now, &stored, report);
@@ -183,9 +169,7 @@ impl<A: App> UncountedAcceptances<A> {
             Event::DiskDone { process, end: DiskResult::Synced, .. } => {
                 let node = process.node;
                 self.on_synced(node, |acceptance| {
-                    let Acceptance { slot, ballot, entry, .. } = acceptance;
-                    let slot = *slot;
-                    let ballot = *ballot;
+                    let Acceptance { slot, ballot, ref entry, .. } = *acceptance;
                     let counted = PaxosEvent::Counted { node, ballot, slot, entry };
                     property_judge.observe(now, &counted, report);
                 });
@@ -201,7 +185,7 @@ impl<A: App> UncountedAcceptances<A> {
             }
             Event::Written { process, at, record } => {
                 let mut written_ballot = None;
-                if let Some(Record::Accepted { ballot, .. }) = L::record(record) {
+                if let Some(Record::Accepted { ballot, .. }) = M::log_record(record) {
                     self.being_written.insert((process.node, at), *ballot);
                     written_ballot = Some(*ballot);
                 }

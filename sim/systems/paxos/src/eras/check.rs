@@ -4,8 +4,9 @@
 //! node from the moment at which it has entered their era. Only the newest era judges the order of answers, and
 //! liveness. If it begins in the calm phase, its bounds still count from the end of the faults.
 
+use super::change_bound;
 use super::entries::{NewLog, NodeDisk, VolumeUse};
-use super::{AnyEra, change_bound};
+use crate::checks::missing_facts::MissingFactsCheck;
 use crate::checks::paxos_check::LogChecks;
 use crate::checks::property_judge::COUNTERS;
 use crate::disk_part::DiskPart;
@@ -16,20 +17,16 @@ use interregnum_core::consensus::{App, Consensus, LogSlot, Replica};
 use interregnum_core::paxos::eras::{self, Era, EraRecord, Message, Stoppable, Ticket};
 use interregnum_core::paxos::record::VOLUME;
 use interregnum_core::paxos::{Eras, Fact, Record, Rules, Snapshot};
-use interregnum_core::{
-    DiskPlace, FingerprintHasher, LocalTime, NodeId, NodeSet, ProcessId, Span, StableHash, Volume,
-};
+use interregnum_sim::check::CopyableCheck;
 use interregnum_sim::check::progress::{LEADER, Progress, RoleChange};
-use interregnum_sim::check::{Check, CopyableCheck, Failure, PropertyCounts, Report, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
 
 /// The checks of one era.
 #[derive(Clone)]
 struct EraChecks<A: App, R: Rules> {
     era: Era,
-    log: LogChecks<Eras<A, R>, AnyEra>,
+    log: LogChecks<Eras<A, R>>,
     /// The members that have entered the era with the admitted disk.
     entered: NodeSet,
 }
@@ -41,7 +38,7 @@ pub(crate) struct ErasCheck<A: App, R: Rules> {
     eras: Vec<EraChecks<A, R>>,
     newest_complete: u64,
     /// Checks that have seen nothing, for the next era.
-    unused: LogChecks<Eras<A, R>, AnyEra>,
+    unused: LogChecks<Eras<A, R>>,
     /// The time by which a change may delay a recovery. Zero if the scenario has no spares and no changes.
     change_bound: Span,
     disks: Vec<NodeDisk<A>>,
@@ -137,7 +134,7 @@ impl<A: App, R: Rules> ErasCheck<A, R> {
         let era_count = self.eras.len() as u64;
         let Some(checks) = self.checks_of(era, node) else { return };
         checks.log.paxos.observe_on(volume, event, view, report);
-        if checks.log.facts.interest().contains(event.kind()) {
+        if MissingFactsCheck::EVENTS.contains(event.kind()) {
             checks.log.facts.observe(event, view, report);
         }
         if let Some(leases) = &mut checks.log.leases {

@@ -11,11 +11,11 @@ mod entries;
 pub(crate) use check::ErasCheck;
 
 use crate::PaxosSettings;
-use crate::evidence::PaxosLayer;
+use crate::evidence::LogMachine;
 use crate::faults::{damage, targets};
 use interregnum_core::consensus::{App, ClientId, RequestId};
 use interregnum_core::paxos::eras::{self, Command, ERA_RECORD, Era, Member, Stop, Stoppable};
-use interregnum_core::paxos::{self, Call, Config, Eras, Fact, Reply, Rules, record};
+use interregnum_core::paxos::{self, Call, Config, Eras, Rules, record};
 use interregnum_core::{Contains, DiskPlace, Layered, NodeSet, ProcessId, Span};
 use interregnum_sim::check::{Check, LayerCheck, SufficientSets, View, layer_event};
 use interregnum_sim::cluster::event::{Client, Event};
@@ -28,31 +28,19 @@ pub const MESSAGE_CLASSES: &[&str] = &["announce", "in-era", "handover"];
 /// See [`MESSAGE_CLASSES`].
 pub const RECORD_KINDS: &[&str] = &["era"];
 
-/// The layer of the log in [`Eras`], whatever its era.
-#[derive(Clone, Debug)]
-pub(crate) struct AnyEra;
-
-impl<A: App, R: Rules> PaxosLayer<Eras<A, R>> for AnyEra {
+impl<A: App, R: Rules> LogMachine for Eras<A, R> {
     type App = Stoppable<A>;
 
-    fn message(message: &eras::Message<A>) -> Option<&paxos::Message<Stoppable<A>>> {
+    fn log_message(message: &eras::Message<A>) -> Option<&paxos::Message<Stoppable<A>>> {
         if let eras::Message::Log { message, .. } = message { Some(message) } else { None }
     }
 
-    fn record(record: &eras::Record<A>) -> Option<&paxos::Record<Stoppable<A>>> {
+    fn log_record(record: &eras::Record<A>) -> Option<&paxos::Record<Stoppable<A>>> {
         record.as_lower()
     }
 
-    fn call(call: &Call<Stoppable<A>>) -> Option<&Call<Stoppable<A>>> {
-        Some(call)
-    }
-
-    fn reply(reply: &Reply<Stoppable<A>>) -> Option<&Reply<Stoppable<A>>> {
-        Some(reply)
-    }
-
-    fn fact(fact: &Fact) -> Option<&Fact> {
-        Some(fact)
+    fn log_ticket(ticket: &eras::Ticket) -> Option<&paxos::Ticket> {
+        if let eras::Ticket::Log { ticket, .. } = ticket { Some(ticket) } else { None }
     }
 }
 

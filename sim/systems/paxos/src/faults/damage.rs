@@ -72,7 +72,7 @@ pub(crate) fn healable_nodes<M: Machine>(
 
 /// The ways in which the disks of a run may fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, StableHash)]
-pub enum DiskReliability {
+pub(crate) enum DiskReliability {
     /// Durable records stay intact.
     Sound,
     /// Faults may destroy durable records or cause read errors.

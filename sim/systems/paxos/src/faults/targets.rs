@@ -1,7 +1,6 @@
 //! The names by which scenarios aim faults at Paxos: classes of messages, kinds of records, and seams.
 
-use crate::evidence::PaxosLayer;
-use interregnum_core::Machine;
+use crate::evidence::LogMachine;
 use interregnum_core::consensus::App;
 use interregnum_core::paxos::{Body, Fact, Record, Reply, Ticket};
 use interregnum_sim::cluster::event::{DiskResult, Event};
@@ -45,10 +44,11 @@ pub const fn message_class<A: App>(body: &Body<A>) -> &'static str {
 }
 
 /// All kinds of records.
-pub(crate) const RECORD_KINDS: &[&str] = &["format", "promise", "pointer", "snapshot", "log"];
+pub const RECORD_KINDS: &[&str] = &["format", "promise", "pointer", "snapshot", "log"];
 
 /// Returns the kind of a record, one of [`RECORD_KINDS`].
-pub(crate) const fn record_kind<A: App>(record: &Record<A>) -> &'static str {
+#[must_use]
+pub const fn record_kind<A: App>(record: &Record<A>) -> &'static str {
     match record {
         Record::Format { .. } => "format",
         Record::Promised { .. } => "promise",
@@ -74,33 +74,29 @@ pub(crate) const SEAMS: &[&str] = &[
     "read-answered",
 ];
 
-/// Returns the seam that a process of the layer has just reached, if any.
-/// `own_ticket` returns the layer's ticket.
-pub(crate) fn seam<M: Machine, L: PaxosLayer<M>>(
-    event: &Event<'_, M>,
-    own_ticket: fn(&M::Ticket) -> Option<&Ticket>,
-) -> Option<&'static str> {
+/// Returns the seam that a process has just reached, if any.
+pub(crate) fn seam<M: LogMachine>(event: &Event<'_, M>) -> Option<&'static str> {
     Some(match event {
-        Event::DiskDone { ticket, end: DiskResult::Synced, .. } => match own_ticket(ticket)? {
+        Event::DiskDone { ticket, end: DiskResult::Synced, .. } => match M::log_ticket(ticket)? {
             Ticket::Promised { .. } => "promise-durable",
             Ticket::Accepted { .. } => "accepted-durable",
             Ticket::Snapshot { .. } => "snapshot-durable",
             Ticket::Pointer { .. } => "log-cut",
             _ => return None,
         },
-        Event::Sent { message, .. } => match L::message(message)?.body {
+        Event::Sent { message, .. } => match M::log_message(message)?.body {
             Body::Promise(_) => "promise-sent",
             Body::Accept { .. } => "accept-sent",
             Body::Accepted { .. } => "accepted-sent",
             Body::Grant { .. } => "grant-sent",
             _ => return None,
         },
-        Event::Fact { fact, .. } => match L::fact(fact)? {
+        Event::Fact { fact, .. } => match fact {
             Fact::Led { .. } => "leader-change",
             Fact::LeaseHeld { .. } => "lease-held",
             _ => return None,
         },
-        Event::Replied { reply, .. } => match L::reply(reply)? {
+        Event::Replied { reply, .. } => match reply {
             Reply::Applied { .. } => "answered",
             Reply::Read { .. } => "read-answered",
             _ => return None,

@@ -228,11 +228,13 @@ impl<D: DecreeService> CheckRule<Process<D>> for RefusalCheck {
             }
             Event::Sent { message: &Layers::Upper(Message::Act { period, call }), .. } => {
                 if let Some(open_call) = self.open_calls.get_mut(&call) {
-                    let is_accepted = false;
-                    let is_refused = false;
-                    let is_lost = false;
-                    let act = SentAct { at: now, period, is_accepted, is_refused, is_lost };
-                    open_call.act = Some(act);
+                    open_call.act = Some(SentAct {
+                        at: now,
+                        period,
+                        is_accepted: false,
+                        is_refused: false,
+                        is_lost: false,
+                    });
                 }
             }
             Event::Sent {

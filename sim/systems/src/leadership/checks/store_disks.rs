@@ -7,14 +7,10 @@ use crate::leadership::checks::evidence::healthy_nodes::{CHANGES, HealthyNodes};
 use crate::leadership::process::Process;
 use crate::leadership::properties::{F1, F5, V18};
 use interregnum_core::leadership::{Epoch, Message, Record, RoleId, STORE};
-use interregnum_core::{DiskPlace, Layers, NodeId, ProcessId, Span};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 use std::collections::BTreeMap;
 
-/// The check of F5, V18 and a part of F1.
 #[derive(Clone, Debug)]
 pub(crate) struct StoreDiskCheck {
     /// The role and the epoch in each slot.

@@ -3,13 +3,10 @@
 use crate::leadership::process::Process;
 use crate::leadership::properties::F1;
 use interregnum_core::leadership::{Epoch, Message, RoleId};
-use interregnum_core::{FingerprintHasher, Layers, ProcessId, StableHash};
-use interregnum_sim::check::{CheckRule, CopyableRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::check::CopyableRule;
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
-/// The check of F1.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct StoreCheck {
     /// The highest epoch of each role in which a store accepted an action, with the time and that store.

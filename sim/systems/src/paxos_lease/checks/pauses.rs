@@ -5,7 +5,6 @@
 
 use crate::paxos_lease::properties::V10;
 use interregnum_core::paxos_lease::Timer;
-use interregnum_core::{FingerprintHasher, LocalTime, NodeMap};
 use interregnum_sim::check::CopyableCheck;
 use interregnum_sim::prelude::*;
 

@@ -13,7 +13,6 @@
 
 use crate::recovery::process::Process;
 use crate::recovery::settings::{OnLoss, RecoverySettings};
-use interregnum_core::NodePart;
 use interregnum_core::paxos::CorrectRules;
 use interregnum_core::recovery::{
     CHECKPOINTS, Epochs, PROXY, ROLE_VOLUMES, Rank, StableStates, holders,

@@ -234,9 +234,7 @@ impl<A: App> Ledger<A> {
     /// Records that a power failure tore the record in one area of `slot` while `node` was overwriting it. This does
     /// not excuse the node, because a node must not overwrite a record that it relies on.
     pub(crate) fn on_torn(&mut self, node: NodeId, slot: LogSlot, area: EntryArea) {
-        if let Some(evidence) =
-            self.evidence_mut(slot).filter(|evidence| evidence.has_record(node, area as usize))
-        {
+        if let Some(evidence) = self.evidence_mut(slot) {
             evidence.remove_record(node, area as usize);
         }
     }

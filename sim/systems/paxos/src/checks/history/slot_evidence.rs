@@ -65,14 +65,12 @@ pub(crate) enum Comparison<A: App> {
 
 impl<A: App> Default for SlotEvidence<A> {
     fn default() -> Self {
-        let recorded_as_chosen = [NodeSet::EMPTY; 2];
-        let damaged = NodeSet::EMPTY;
         Self {
             first_proposal: None,
             other_proposals: Vec::new(),
             chosen_index: None,
-            recorded_as_chosen,
-            damaged,
+            recorded_as_chosen: [NodeSet::EMPTY; 2],
+            damaged: NodeSet::EMPTY,
             outcome: None,
         }
     }

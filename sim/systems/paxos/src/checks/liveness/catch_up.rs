@@ -16,9 +16,7 @@
 use crate::bounds::CatchUpBounds;
 use crate::properties::V7;
 use interregnum_core::consensus::LogSlot;
-use interregnum_core::{NodeId, NodeSet, Span, StableHash};
-use interregnum_sim::check::{Failure, PropertyCounts};
-use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::prelude::*;
 
 /// Judges lagging nodes.
 #[derive(Clone, Debug, StableHash)]

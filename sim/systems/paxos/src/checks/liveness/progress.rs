@@ -41,7 +41,7 @@ use crate::properties::V1;
 use interregnum_core::consensus::App;
 use interregnum_core::paxos::{Ballot, Call, Reply};
 use interregnum_core::{NodeId, NodeSet, Span, StableHash};
-use interregnum_sim::check::{Failure, PropertyCounts, Report};
+use interregnum_sim::check::{Evidence, Failure, PropertyCounts, Report};
 use interregnum_sim::cluster::clock::TrueTime;
 
 /// The number of ballots watched at once after the faults.
@@ -363,11 +363,7 @@ impl RecoveryJudge {
         for (reached_at, _, step) in steps {
             if let Some(reached_at) = reached_at {
                 let what = format!("{step}, {} after the faults", reached_at.since(calm_since));
-                failure.evidence.push(interregnum_sim::check::Evidence {
-                    at_ns: reached_at.0,
-                    node: None,
-                    what,
-                });
+                failure.evidence.push(Evidence { at_ns: reached_at.0, node: None, what });
             }
         }
         failure

@@ -11,7 +11,6 @@ use crate::PaxosSettings;
 use crate::properties::V1;
 use interregnum_core::consensus::App;
 use interregnum_core::paxos::{Ballot, Body, Message};
-use interregnum_core::{FingerprintHasher, NodeMap, Ppm};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
 use std::collections::BTreeMap;

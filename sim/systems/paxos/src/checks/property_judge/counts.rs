@@ -22,7 +22,7 @@ impl<A: App> PropertyJudge<A> {
         ]
     }
 
-    /// Returns the values of [`COUNTERS`].
+    /// Returns the values of `COUNTERS`.
     pub fn counts(&self) -> Vec<(&'static str, u64)> {
         let counts = [
             self.leader_changes,

@@ -8,9 +8,7 @@ use crate::properties::{A1, A4, A5, A6};
 use interregnum_core::consensus::{App, LogSlot};
 use interregnum_core::paxos::record::{self, EntryArea};
 use interregnum_core::paxos::{Ballot, Promise, ReportedEntry};
-use interregnum_core::{DiskSlot, NodeId};
-use interregnum_sim::check::Failure;
-use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::prelude::*;
 use std::ops::Range;
 
 impl<A: App> PropertyJudge<A> {

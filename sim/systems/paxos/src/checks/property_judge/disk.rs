@@ -3,12 +3,10 @@
 use super::PropertyJudge;
 use crate::disk_part::DiskPart;
 use crate::evidence::PaxosEvent;
-use interregnum_core::NodeId;
 use interregnum_core::consensus::{App, LogEntry, LogSlot};
 use interregnum_core::paxos::record::{EntryArea, SNAPSHOTS};
 use interregnum_core::paxos::{Ballot, Snapshot};
-use interregnum_sim::check::Report;
-use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::prelude::*;
 
 impl<A: App> PropertyJudge<A> {
     /// Judges an event of a disk.
@@ -103,8 +101,7 @@ impl<A: App> PropertyJudge<A> {
         snapshot: &Snapshot<A>,
         report: &mut Report,
     ) {
-        if self.installing.contains(node) {
-            self.installing.remove(node);
+        if self.installing.remove(node) {
             self.snapshots_installed += 1;
         } else {
             self.snapshots_taken += 1;

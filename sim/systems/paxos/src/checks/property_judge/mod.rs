@@ -21,19 +21,14 @@ use crate::checks::safety::claims::{AcceptJudge, ClaimJudge, with_proposals};
 use crate::checks::safety::retention::RetentionJudge;
 use crate::checks::safety::states::StateJudge;
 use crate::evidence::PaxosEvent;
-use interregnum_core::ProcessId;
 use interregnum_core::consensus::{App, LogEntry, LogSlot, Operation, Replica};
 use interregnum_core::paxos::record::EntryArea;
 use interregnum_core::paxos::{Ballot, Batch, Promise, Reply, ReportedEntry, Snapshot};
-use interregnum_core::{CallId, NodeId, NodeSet, Span, StableHash};
-use interregnum_sim::check::HighlightKind;
 use interregnum_sim::check::progress::{Progress, RoleChange};
-use interregnum_sim::check::{Failure, Report};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::Client;
+use interregnum_sim::prelude::*;
 
 /// The names of the check's counters.
-pub const COUNTERS: &[&str] = &[
+pub(crate) const COUNTERS: &[&str] = &[
     "leader_changes",
     "requests_chosen",
     "commands_chosen",
@@ -446,7 +441,9 @@ impl<A: App> PropertyJudge<A> {
         self.on_claimed_upto(now, from, snapshot.applied, "sent a snapshot", report);
         let ledger = &self.ledger;
         let reference = &mut self.reference;
-        report.judge(|| self.states.on_sent(now, from, snapshot, ledger, reference));
+        report.judge(|| {
+            self.states.compare_with_reference(now, from, snapshot, ledger, reference, "sent")
+        });
     }
 
     /// Judges a promise: what it reports (A1), and what it claims to be chosen (A5).

@@ -20,9 +20,7 @@ use crate::checks::history::losses::Losses;
 use crate::properties::A1;
 use interregnum_core::consensus::{App, LogSlot};
 use interregnum_core::paxos::{Ballot, Promise, ReportedEntry};
-use interregnum_core::{NodeId, NodeSet, StableHash};
-use interregnum_sim::check::{Failure, PropertyCounts};
-use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::prelude::*;
 use std::cmp::Reverse;
 use std::collections::VecDeque;
 

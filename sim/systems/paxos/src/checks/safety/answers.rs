@@ -27,10 +27,8 @@ use crate::checks::history::reference::ReferenceReplay;
 use crate::properties::{A8, A9};
 use interregnum_core::consensus::{App, Applied, ClientId, LogEntry, LogSlot, RequestId};
 use interregnum_core::paxos::{Call, Reply};
-use interregnum_core::{CallId, NodeId, StableHash};
-use interregnum_sim::check::{Failure, PropertyCounts};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::Client;
+use interregnum_sim::check::Evidence;
+use interregnum_sim::prelude::*;
 use std::collections::VecDeque;
 
 /// The number of calls kept for each client.
@@ -276,11 +274,7 @@ impl<A: App> AnswerJudge<A> {
     ) -> Failure {
         let mut failure = Failure::new(&A9, summary);
         let mut add_evidence = |at: TrueTime, what: String| {
-            failure.evidence.push(interregnum_sim::check::Evidence {
-                at_ns: at.0,
-                node: None,
-                what,
-            });
+            failure.evidence.push(Evidence { at_ns: at.0, node: None, what });
         };
         if let Some((client, at)) = self.answered_by {
             add_evidence(

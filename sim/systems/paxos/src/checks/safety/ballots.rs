@@ -8,9 +8,7 @@ use crate::checks::history::slot_evidence::{Comparison, Proposal};
 use crate::properties::A4;
 use interregnum_core::consensus::{App, LogSlot};
 use interregnum_core::paxos::Ballot;
-use interregnum_core::{NodeId, StableHash};
-use interregnum_sim::check::{Failure, PropertyCounts};
-use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::prelude::*;
 use std::collections::VecDeque;
 
 /// The number of ballots kept for each node.
@@ -79,8 +77,8 @@ impl BallotJudge {
         let life = owner.life;
         if ballot.node != node {
             let summary = format!("{node} uses {ballot}, which belongs to {}", ballot.node);
-            let failure = Failure::new(&A4, summary).because(now, node, format!("uses {ballot}"));
-            return Some(self.fail(failure));
+            let failure = self.counts.violation(summary);
+            return Some(failure.because(now, node, format!("uses {ballot}")));
         }
         let earlier_use = owner.used_ballots.iter().find(|used| used.ballot == ballot).copied();
         match earlier_use {
@@ -95,10 +93,9 @@ impl BallotJudge {
             Some(used) => {
                 let summary = format!("{node} uses {ballot} in two of its lives");
                 let fact = |life: u32| format!("uses {ballot} in life {life}");
-                let failure = Failure::new(&A4, summary)
-                    .because(used.first_used_at, node, fact(used.life))
-                    .because(now, node, fact(life));
-                Some(self.fail(failure))
+                let failure = self.counts.violation(summary);
+                let failure = failure.because(used.first_used_at, node, fact(used.life));
+                Some(failure.because(now, node, fact(life)))
             }
         }
     }
@@ -115,16 +112,11 @@ impl BallotJudge {
     ) -> Option<Failure> {
         if let Comparison::TwoInOneBallot(proposals) = comparison {
             self.counts.exercised(now);
-            let failure = two_entries_failure(slot, proposals);
-            return Some(self.fail(failure));
+            self.counts.violated += 1;
+            return Some(two_entries_failure(slot, proposals));
         }
         self.counts.exercised_if(is_repeated, now);
         None
-    }
-
-    const fn fail(&mut self, failure: Failure) -> Failure {
-        self.counts.violated += 1;
-        failure
     }
 }
 

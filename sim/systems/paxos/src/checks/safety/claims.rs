@@ -11,9 +11,7 @@ use crate::checks::history::ledger::Ledger;
 use crate::checks::history::slot_evidence::{Comparison, Proposal};
 use crate::properties::{A2, A5};
 use interregnum_core::consensus::{App, LogEntry, LogSlot};
-use interregnum_core::{NodeId, StableHash};
-use interregnum_sim::check::{Failure, PropertyCounts};
-use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::prelude::*;
 
 /// Judges accepts (A2).
 #[derive(Clone, Debug, StableHash)]
@@ -148,7 +146,7 @@ impl ClaimJudge {
         let summary =
             format!("{node} treats slots up to {upto} as chosen, but {} is not", chosen.next());
         let fact = format!("{source}: every slot up to {upto} is chosen");
-        self.fail(Failure::new(&A5, summary).because(now, node, fact))
+        self.counts.violation(summary).because(now, node, fact)
     }
 
     /// Judges the claim of `node` that `entry` is chosen for `slot`.
@@ -176,7 +174,7 @@ impl ClaimJudge {
                     "{slot} {:?} was chosen in {}, accepted durably by {}",
                     chosen.entry, chosen.ballot, chosen.accepted_by
                 );
-                Failure::new(&A5, summary).because(
+                self.counts.violation(summary).because(
                     chosen.first_seen_at,
                     chosen.first_node,
                     chosen_fact,
@@ -184,16 +182,11 @@ impl ClaimJudge {
             }
             None => {
                 let summary = format!("{node} treats an entry as chosen in {slot}, but none is");
-                with_proposals(Failure::new(&A5, summary), slot, ledger)
+                with_proposals(self.counts.violation(summary), slot, ledger)
             }
         };
         let fact = format!("{source}: {slot} {entry:?} is chosen");
-        Some(self.fail(failure.because(now, node, fact)))
-    }
-
-    const fn fail(&mut self, failure: Failure) -> Failure {
-        self.counts.violated += 1;
-        failure
+        Some(failure.because(now, node, fact))
     }
 }
 

@@ -5,21 +5,18 @@
 //! promise behind it must first become durable. If leases are on, a node that answers a call in the step that
 //! received the call has asked no other node. Only a lease permits such an answer.
 
-use crate::evidence::PaxosLayer;
+use crate::evidence::LogMachine;
 use interregnum_core::consensus::App;
 use interregnum_core::paxos::{Ballot, Body, Fact, Lease, Reply};
-use interregnum_core::{Deadline, Machine, NodeId, Span};
+use interregnum_core::{Deadline, NodeId, Span};
 use interregnum_sim::check::leases::{
     ExclusionMethod, LeaseAttempt, LeaseCheck, LeaseEvent, LeaseParameters,
 };
 use interregnum_sim::cluster::event::Event;
 
-/// Returns the check of the leases of `members` nodes, for the Paxos layer `L` of machines `M`.
-pub fn lease_check<M: Machine, L: PaxosLayer<M>>(
-    members: u8,
-    lease: &Lease,
-) -> LeaseCheck<M, Ballot> {
-    LeaseCheck::new(members, lease_parameters(lease), lease_event::<M, L>)
+/// Returns the check of the leases of `members` nodes.
+pub fn lease_check<M: LogMachine>(members: u8, lease: &Lease) -> LeaseCheck<M, Ballot> {
+    LeaseCheck::new(members, lease_parameters(lease), lease_event)
 }
 
 /// Returns the durations by which the lease check measures leases with these settings.
@@ -29,23 +26,20 @@ pub(crate) fn lease_parameters(lease: &Lease) -> LeaseParameters {
 }
 
 /// Returns what an event means for the lease check, if anything.
-fn lease_event<M: Machine, L: PaxosLayer<M>>(event: &Event<'_, M>) -> Option<LeaseEvent<Ballot>> {
+fn lease_event<M: LogMachine>(event: &Event<'_, M>) -> Option<LeaseEvent<Ballot>> {
     match *event {
-        Event::Sent { from, message, .. } => sent_event(from.node, &L::message(message)?.body),
-        Event::Delivered { to, message, .. } => match L::message(message)?.body {
+        Event::Sent { from, message, .. } => sent_event(from.node, &M::log_message(message)?.body),
+        Event::Delivered { to, message, .. } => match M::log_message(message)?.body {
             Body::Heartbeat { ballot, sequence, .. } => {
                 Some(LeaseEvent::Heard { by: to.node, attempt: attempt(ballot, sequence) })
             }
             Body::Prepare { .. } => Some(LeaseEvent::Questioned { node: to.node }),
             _ => None,
         },
-        Event::Replied { process, reply, .. } => match L::reply(reply)? {
-            Reply::Applied { .. } | Reply::Read { .. } => {
-                Some(LeaseEvent::Acted { node: process.node })
-            }
-            _ => None,
-        },
-        Event::Fact { process, fact } => match *L::fact(fact)? {
+        Event::Replied { process, reply: Reply::Applied { .. } | Reply::Read { .. }, .. } => {
+            Some(LeaseEvent::Acted { node: process.node })
+        }
+        Event::Fact { process, fact } => match *fact {
             Fact::LeaseHeld { ballot, until } => {
                 let until = Deadline::after(until, Span::ZERO);
                 Some(LeaseEvent::Held { node: process.node, ballot, until })

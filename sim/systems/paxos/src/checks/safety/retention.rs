@@ -17,9 +17,7 @@
 use crate::checks::history::ledger::Ledger;
 use crate::properties::{A3, A6};
 use interregnum_core::consensus::{App, LogSlot};
-use interregnum_core::{NodeId, NodeSet, StableHash};
-use interregnum_sim::check::{Failure, PropertyCounts};
-use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::prelude::*;
 
 /// The snapshots and the pointer on a node's disk.
 #[derive(Clone, Copy, Debug, StableHash)]

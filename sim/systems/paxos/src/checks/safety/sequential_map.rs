@@ -9,9 +9,7 @@ use interregnum_core::consensus::{App, Operation, RequestId};
 use interregnum_core::kv::{Kv, KvCommand, KvOutput, KvQuery};
 use interregnum_core::paxos::eras::{Command, Stoppable};
 use interregnum_core::paxos::{Call, ReadMode, Reply};
-use interregnum_core::{Machine, StableHash};
-use interregnum_sim::check::linear::Sequential;
-use interregnum_sim::check::{CallOutcome, OperationDecoder, RequestedOperation};
+use interregnum_sim::prelude::*;
 
 /// A sequential map that handles one operation at a time. It does not use the code of the replicated map, which it
 /// judges.

@@ -19,9 +19,7 @@ use crate::checks::history::reference::ReferenceReplay;
 use crate::properties::A7;
 use interregnum_core::consensus::{App, LogSlot};
 use interregnum_core::paxos::Snapshot;
-use interregnum_core::{Fingerprint, NodeId, StableHash};
-use interregnum_sim::check::{Failure, PropertyCounts};
-use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::prelude::*;
 
 /// The number of reports that may be undecided at once.
 const MAX_UNCONFIRMED_REPORTS: usize = 64;
@@ -88,25 +86,14 @@ impl StateJudge {
         }
         let summary =
             format!("{node} stored a snapshot after {}, but reported no state", snapshot.applied);
-        let failure = Failure::new(&A7, summary).because(now, node, "a snapshot became durable");
-        Some(self.fail(failure).inconsistent())
-    }
-
-    /// Judges a snapshot that `node` sent.
-    pub(crate) fn on_sent<A: App>(
-        &mut self,
-        now: TrueTime,
-        node: NodeId,
-        snapshot: &Snapshot<A>,
-        ledger: &Ledger<A>,
-        reference: &mut ReferenceReplay<A>,
-    ) -> Option<Failure> {
-        self.compare_with_reference(now, node, snapshot, ledger, reference, "sent")
+        let failure =
+            self.counts.violation(summary).because(now, node, "a snapshot became durable");
+        Some(failure.inconsistent())
     }
 
     /// Compares a snapshot with the reference replay. If it is right, it decides an earlier report of the same slot by
     /// this node.
-    fn compare_with_reference<A: App>(
+    pub(crate) fn compare_with_reference<A: App>(
         &mut self,
         now: TrueTime,
         node: NodeId,
@@ -129,7 +116,7 @@ impl StateJudge {
             let fact = format!(
                 "{source}: the state after {applied} has {actual_state}, but should have {expected_state}"
             );
-            return Some(self.fail(Failure::new(&A7, summary).because(now, node, fact)));
+            return Some(self.counts.violation(summary).because(now, node, fact));
         }
         let is_same_state =
             |report: &UnconfirmedReport| report.node == node && report.applied == applied;
@@ -139,10 +126,9 @@ impl StateJudge {
             return Some(self.fail_unconfirmed(now, report, "its snapshot of that slot is right"));
         }
         let summary = format!("{node} applied {} before it was chosen", report.chosen_upto.next());
-        let failure = Failure::new(&A7, summary)
-            .because(report.reported_at, node, report.fact())
-            .because(now, node, format!("{source}: a snapshot with the reported state"));
-        Some(self.fail(failure))
+        let failure = self.counts.violation(summary);
+        let failure = failure.because(report.reported_at, node, report.fact());
+        Some(failure.because(now, node, format!("{source}: a snapshot with the reported state")))
     }
 
     /// Judges the fingerprint that `node` reported for its state.
@@ -184,14 +170,7 @@ impl StateJudge {
         let UnconfirmedReport { node, applied, reported_at, .. } = report;
         let summary =
             format!("{node} reported a state after {applied} that its disk does not confirm");
-        let failure = Failure::new(&A7, summary)
-            .because(reported_at, node, report.fact())
-            .because(now, node, why);
-        self.fail(failure).inconsistent()
-    }
-
-    const fn fail(&mut self, failure: Failure) -> Failure {
-        self.counts.violated += 1;
-        failure
+        let failure = self.counts.violation(summary).because(reported_at, node, report.fact());
+        failure.because(now, node, why).inconsistent()
     }
 }

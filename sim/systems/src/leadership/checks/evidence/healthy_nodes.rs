@@ -3,10 +3,7 @@
 use super::members::Members;
 use crate::leadership::process::Process;
 use interregnum_core::leadership::SERVICE;
-use interregnum_core::{NodeId, NodeSet, ProcessId, Span};
-use interregnum_sim::check::View;
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
 
 /// The events that may change which nodes are healthy.

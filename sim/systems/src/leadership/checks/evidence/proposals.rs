@@ -6,9 +6,7 @@ use interregnum_core::consensus::{Consensus, LogEntry, Operation};
 use interregnum_core::leadership::{Change, LeadershipProcess, Message, Roles, SessionId};
 use interregnum_core::paxos::Record;
 use interregnum_core::paxos::eras::{self, Command, Stoppable};
-use interregnum_core::{Layers, NodeId, ProcessId};
-use interregnum_sim::check::View;
-use interregnum_sim::cluster::event::Event;
+use interregnum_sim::prelude::*;
 
 /// Returns the change that is sent to a service or written to the log in this event. The service that leads the log sends
 /// no proposals of its own.

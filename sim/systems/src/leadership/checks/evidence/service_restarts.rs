@@ -3,10 +3,7 @@
 use super::healthy_nodes::{HealthyNodes, find_healthy};
 use crate::leadership::process::Process;
 use interregnum_core::leadership::SERVICE;
-use interregnum_core::{NodeId, Span};
-use interregnum_sim::check::View;
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::Event;
+use interregnum_sim::prelude::*;
 
 /// The last undisturbed restart of a service.
 #[derive(Clone, Copy, Debug)]

@@ -7,14 +7,10 @@ use crate::leadership::checks::forgetting::{may_be_forgotten, role_entry};
 use crate::leadership::process::Process;
 use crate::leadership::properties::V4;
 use interregnum_core::leadership::{Change, Epoch, Notice, RoleId, SERVICE, STORE, SessionId};
-use interregnum_core::{Layers, Life, NodeId, Ppm, ProcessId, Span};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 use std::collections::BTreeSet;
 
-/// The check of V4.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct HomeMoveCheck {
     /// The latest session of each node, and the time at which it was first renewed.

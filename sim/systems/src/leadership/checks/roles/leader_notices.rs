@@ -11,12 +11,9 @@ use interregnum_core::consensus::Consensus;
 use interregnum_core::leadership::{
     Change, Epoch, LeadershipProcess, Notice, RoleId, SERVICE, SessionId,
 };
-use interregnum_core::{Deadline, Layers, LocalTime, NodeId, ProcessId};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
-/// The check of SI10, SI11, SI12 and SI13.
 #[derive(Debug, Default)]
 pub(crate) struct LeaderNoticeCheck {
     /// The latest session of each node, and the time on the node's clock at which each of its renewals was first sent.

@@ -19,16 +19,9 @@ use interregnum_core::consensus::Consensus;
 use interregnum_core::leadership::{
     Change, Epoch, LeadershipProcess, Message, Notice, RoleId, SERVICE, Status, Wish, WishNumber,
 };
-use interregnum_core::{
-    Deadline, FingerprintHasher, Layers, Life, LocalTime, NodeId, NodeSet, ProcessId, Span,
-    StableHash,
-};
 use interregnum_sim::check::progress::RoleChange;
-use interregnum_sim::check::{
-    CheckRule, CopyableRule, EventName, Failure, HighlightKind, Judge, Property, RoleLane, View,
-};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::check::{CopyableRule, EventName, RoleLane};
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -47,7 +40,6 @@ struct KnownLeader {
     deadline_heard_at: TrueTime,
 }
 
-/// The check of SI1, SI2, SI3 and V2.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LeaderCheck {
     leaders: BTreeMap<(RoleId, ProcessId), KnownLeader>,

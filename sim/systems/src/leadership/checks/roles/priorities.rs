@@ -8,10 +8,7 @@ use crate::leadership::checks::evidence::members::Members;
 use crate::leadership::process::Process;
 use crate::leadership::properties::V14;
 use interregnum_core::leadership::{Epoch, Notice, Priority, RoleId, SERVICE, Status};
-use interregnum_core::{Layers, NodeSet, ProcessId, Span};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{Ratio, Scenario};
 use litemap::LiteMap;
 
@@ -30,7 +27,6 @@ struct LeadRequest {
 /// Up to this loss, the bound of a request allows for the repetitions that it needs.
 const MAX_JUDGED_LOSS: Ratio = Ratio::ppm(50_000);
 
-/// The check of V14.
 #[derive(Clone, Debug)]
 pub(crate) struct PriorityCheck {
     /// The longest time until a request is in the log, or until all clients concerned have heard of an election.

@@ -6,13 +6,10 @@
 use crate::leadership::process::Process;
 use crate::leadership::properties::SI4;
 use interregnum_core::leadership::{Epoch, Notice, RoleId, SERVICE, Status};
-use interregnum_core::{Layers, Life, ProcessId, StableHash};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 use std::collections::BTreeSet;
 
-/// The check of SI4.
 #[derive(Clone, Debug, Default, StableHash)]
 pub(crate) struct ReleaseCheck {
     /// The last life of each client that has ended, as its service was told.

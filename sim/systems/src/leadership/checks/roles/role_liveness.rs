@@ -2,10 +2,8 @@
 
 use crate::leadership::properties::V2;
 use interregnum_core::leadership::RoleId;
-use interregnum_core::{NodeSet, ProcessId, Span};
-use interregnum_sim::check::Judge;
 use interregnum_sim::check::promise::{Demand, Promise};
-use interregnum_sim::cluster::clock::TrueTime;
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 use std::collections::BTreeSet;
 

@@ -21,10 +21,8 @@ use interregnum_core::leadership::{
 };
 use interregnum_core::paxos::eras::{self, Stoppable};
 use interregnum_core::paxos::{self, Ballot};
-use interregnum_core::{Layered, Layers, Life, NodeId, NodePart, NodeSet, ProcessId, Span};
-use interregnum_sim::check::{CheckRule, EventName, Failure, Judge, Property, View};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::check::EventName;
+use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
 use litemap::LiteMap;
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,7 +44,6 @@ struct Rank {
     ballot: Ballot,
 }
 
-/// The check of SI8, V15, V16, V17, V22 and V23.
 #[derive(Debug)]
 pub(crate) struct RoleTableCheck {
     /// The entry of each later slot that has the highest rank. Once a slot is applied, this is the chosen entry. `None`

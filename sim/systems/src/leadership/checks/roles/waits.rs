@@ -37,9 +37,13 @@ pub(crate) type Waiting = LiteMap<(RoleId, Epoch), Option<TrueTime>>;
 
 impl Waits {
     pub(crate) fn new(property: &'static Property, bound: Span) -> Self {
-        let open = LiteMap::new();
-        let met_deadlines = VecDeque::new();
-        Self { property, bound, open, met_deadlines, is_overdue: false }
+        Self {
+            property,
+            bound,
+            open: LiteMap::new(),
+            met_deadlines: VecDeque::new(),
+            is_overdue: false,
+        }
     }
 
     /// Begins and ends the waits of roles after `step`, and returns one that has missed its deadline. `is_met` tells if a role

@@ -6,16 +6,13 @@ use crate::leadership::checks::forgetting::KEPT_CALLS;
 use crate::leadership::process::Process;
 use crate::leadership::properties::SI9;
 use interregnum_core::leadership::{Call, LastKnownChange, Message, RoleId, STORE};
-use interregnum_core::{CallId, Layers, ProcessId};
-use interregnum_sim::check::{CheckRule, Failure, Judge, Property, View};
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
 /// The number of calls that are kept for each client process while a store handles their actions. Messages to and from
 /// stores may be lost, so some of these calls are never answered.
 const KEPT_ACTIONS: usize = 64;
 
-/// The check of SI9.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CallCheck {
     processes: LiteMap<ProcessId, OpenCalls>,
@@ -44,14 +41,8 @@ enum AwaitedEvent {
 impl OpenCalls {
     /// Makes all calls due that wait for this event.
     fn expect_answers(&mut self, event: AwaitedEvent) {
-        let due = &mut self.due;
-        self.waiting.retain(|(call, awaited)| {
-            let is_due = *awaited == event;
-            if is_due {
-                due.push(*call);
-            }
-            !is_due
-        });
+        let due = self.waiting.extract_if(.., |(_, awaited)| *awaited == event);
+        self.due.extend(due.map(|(call, _)| call));
     }
 
     fn on_call(&mut self, id: CallId, call: Call) {

@@ -10,7 +10,6 @@ use interregnum_sim::check::{CheckRule, Failure, Judge, Property, RecentCalls, V
 use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The check of SI14.
 #[derive(Debug, Default)]
 pub(crate) struct PeriodCheck {
     requests: BTreeMap<(ProcessId, RoleId), Requests>,

@@ -11,7 +11,6 @@ use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use litemap::LiteMap;
 use std::collections::BTreeSet;
 
-/// The check of SI5.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ReplyCheck {
     /// The open requests to lead: the client process and the role.

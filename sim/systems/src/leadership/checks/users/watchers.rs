@@ -6,15 +6,10 @@ use crate::leadership::properties::SI7;
 use interregnum_core::leadership::{
     Call, Epoch, LastKnownChange, LeaderChange, News, Reply, RoleId,
 };
-use interregnum_core::{FingerprintHasher, Layers, ProcessId, StableHash};
-use interregnum_sim::check::{
-    CheckRule, CopyableRule, Failure, Judge, Property, RecentCalls, View,
-};
-use interregnum_sim::cluster::clock::TrueTime;
-use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
+use interregnum_sim::check::{CopyableRule, RecentCalls};
+use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 
-/// The check of SI7.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct WatcherCheck {
     /// The open calls of watchers: the process asked, the role, and the last change known.

@@ -7,6 +7,7 @@ use super::demotions::Demotions;
 use crate::recovery::checks::evidence::completed_step;
 use crate::recovery::process::Process;
 use crate::recovery::properties::FL4;
+use crate::recovery::settings::all_groups;
 use interregnum_core::recovery::{MANAGER, Rank, Record, Roster, holders};
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
@@ -14,9 +15,7 @@ use std::collections::BTreeSet;
 
 /// Returns the sets of nodes that may fail together. A site with most of the nodes would hide its racks, and is left out.
 pub(crate) fn groups_of(scenario: &Scenario) -> Vec<NodeSet> {
-    let groups = scenario.cluster.groups.values();
-    let all: Vec<NodeSet> =
-        groups.map(|nodes| nodes.iter().copied().map(NodeId).collect()).collect();
+    let all = all_groups(scenario);
     let is_site = |group: &NodeSet| {
         group.len() * 2 > scenario.cluster.nodes.into()
             && all.iter().any(|inner| inner != group && inner.is_subset(*group))

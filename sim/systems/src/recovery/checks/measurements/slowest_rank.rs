@@ -3,7 +3,7 @@
 use super::recoveries::to_millis;
 use crate::recovery::process::Process;
 use interregnum_core::recovery::{Notice, PROGRAM, Rank, Timer};
-use interregnum_sim::check::{PropertyCounts, Report, ReportTable};
+use interregnum_sim::check::ReportTable;
 use interregnum_sim::prelude::*;
 use litemap::LiteMap;
 

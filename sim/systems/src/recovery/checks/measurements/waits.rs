@@ -4,7 +4,7 @@ use super::recoveries::to_millis;
 use crate::recovery::faults::needed_nodes::{Shortage, find_shortage};
 use crate::recovery::process::Process;
 use crate::recovery::settings::RecoverySettings;
-use interregnum_sim::check::{PropertyCounts, Report, ReportTable};
+use interregnum_sim::check::ReportTable;
 use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::Scenario;
 
