@@ -101,7 +101,7 @@ impl Network {
             }
         }
         protocol == Protocol::Tcp
-            && self.connections_at(port).any(|it| claim.conflicts_with(&it.claim(), false))
+            && self.connections_at(port).any(|it| claim.conflicts_with(&it.claim, false))
     }
 
     /// Returns true if a connection that has not ended has these addresses.

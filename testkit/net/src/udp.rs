@@ -101,7 +101,7 @@ impl Network {
         }
         let bytes = message.parts.concat();
         let mut segments = vec![&*bytes];
-        if (1..length).contains(&sending.segment_bytes) {
+        if is_segmented {
             segments = bytes.chunks(sending.segment_bytes).collect();
         }
         if segments.len() > MAX_SEGMENTS {
@@ -161,6 +161,7 @@ impl Network {
         }
         let (route, datagram) = udp.queue.front().cloned().ok_or(EAGAIN)?;
         let length = datagram.bytes.0.len();
+        let fitting = room.min(length);
         if flags & MSG_PEEK == 0 {
             udp.queue.pop_front();
             udp.used_bytes -= OVERHEAD_BYTES + length;
@@ -169,15 +170,10 @@ impl Network {
             self.wire.tell(|| {
                 let peer = self.hosts.node_at(route.from.ip()).unwrap_or(self.hosts.own);
                 let link = Link::udp(route.to.port(), peer, route.from.port());
-                Activity::Reads {
-                    link,
-                    position: 0,
-                    bytes: datagram.bytes.0[..room.min(length)].to_vec(),
-                }
+                Activity::Reads { link, position: 0, bytes: datagram.bytes.0[..fitting].to_vec() }
             });
         }
         let socket = self.socket(descriptor)?;
-        let fitting = room.min(length);
         Ok(Inbound {
             bytes: datagram.bytes.0[..fitting].to_vec(),
             count: if flags & MSG_TRUNC == 0 { fitting } else { length },

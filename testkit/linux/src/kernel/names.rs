@@ -6,8 +6,7 @@
 
 use super::Kernel;
 use interregnum_core::{NodeId, NodeSet};
-use interregnum_net::Outbound;
-use interregnum_net::Protocol;
+use interregnum_net::{Outbound, Protocol};
 use simple_dns::rdata::{PTR, RData};
 use simple_dns::{CLASS, Name, Packet, PacketFlag, RCODE, ResourceRecord, header_buffer};
 use std::ffi::c_int;

@@ -34,6 +34,7 @@ struct Waiter {
     is_served: bool,
 }
 
+#[derive(Default)]
 struct Set {
     key: c_int,
     values: Vec<i32>,
@@ -137,14 +138,7 @@ pub(super) fn semget(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     if semaphores.sets.len() >= MAX_SETS {
         return Err(Errno::ENOSPC.into());
     }
-    let values = vec![0; count];
-    let set = Set {
-        key,
-        values,
-        last_users: BTreeMap::new(),
-        adjustments: BTreeMap::new(),
-        operated_at: 0,
-    };
+    let set = Set { key, values: vec![0; count], ..Set::default() };
     semaphores.latest_id += 1;
     semaphores.sets.insert(semaphores.latest_id, set);
     Ok(semaphores.latest_id.unsigned_abs() as usize)

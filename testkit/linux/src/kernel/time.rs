@@ -27,7 +27,7 @@ const NANOS_PER_SECOND: u64 = 1_000_000_000;
 /// Programs write "never" as a huge number. This one is 146 years, and sums of it do not overflow.
 const MAX_NANOS: u64 = 1 << 62;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Alarm {
     Thread(Tid),
     /// It calls [`Kernel::on_timer_of`].

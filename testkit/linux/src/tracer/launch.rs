@@ -65,14 +65,8 @@ pub(crate) fn launch(
             let what = "needs a stack of 8 MiB and 16 GiB of addresses for data. Raise `ulimit -H -s` and `ulimit -H -d`";
             return Err(Lost(what.to_owned()));
         }
-        Err((Preparation::FixAddresses, error)) => {
-            return Err(forbidden(Sysno::personality, errno(error.into_raw())));
-        }
-        Err((Preparation::TrapTimeStamps, error)) => {
-            return Err(forbidden(Sysno::prctl, errno(error.into_raw())));
-        }
-        Err((Preparation::Trace, error)) => {
-            return Err(forbidden(Sysno::ptrace, errno(error.into_raw())));
+        Err((Preparation::Call(number), error)) => {
+            return Err(forbidden(number, errno(error.into_raw())));
         }
     };
     let process = TracedProcess::new(id);

@@ -177,12 +177,10 @@ extern "C" fn on_own_fault(signal: c_int, info: *mut libc::siginfo_t, context: *
 }
 
 /// The steps of a new process before it runs its program. Each may be forbidden.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy)]
 pub(super) enum Preparation {
     SetLimits,
-    FixAddresses,
-    TrapTimeStamps,
-    Trace,
+    Call(Sysno),
     Execute,
 }
 
@@ -226,11 +224,11 @@ pub(super) fn spawn(
             _ = syscall!(Sysno::close_range, 3, c_uint::MAX, 0);
             _ = syscall!(Sysno::prctl, libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
             syscall!(Sysno::personality, libc::ADDR_NO_RANDOMIZE)
-                .map_err(during(Preparation::FixAddresses))?;
+                .map_err(during(Preparation::Call(Sysno::personality)))?;
             syscall!(Sysno::prctl, libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV)
-                .map_err(during(Preparation::TrapTimeStamps))?;
+                .map_err(during(Preparation::Call(Sysno::prctl)))?;
             syscall!(Sysno::ptrace, libc::PTRACE_TRACEME, 0, 0, 0)
-                .map_err(during(Preparation::Trace))?;
+                .map_err(during(Preparation::Call(Sysno::ptrace)))?;
             // Linux stops the new program with this signal.
             let trap: u64 = 1 << (libc::SIGTRAP - 1);
             _ = syscall!(Sysno::rt_sigprocmask, libc::SIG_UNBLOCK, &raw const trap, 0, 8);

@@ -11,7 +11,7 @@ use syscalls::Sysno;
 const MASK_OFFSET: usize = offset_of!(libc::ucontext_t, uc_sigmask);
 
 /// A `siginfo_t`, with the fields of a signal from a process.
-#[derive(Clone, Copy, Debug, Default, Pod, Zeroable)]
+#[derive(Clone, Copy, Default, Pod, Zeroable)]
 #[repr(C)]
 pub(crate) struct SignalInfo {
     pub(crate) signal: c_int,
@@ -26,7 +26,7 @@ pub(crate) struct SignalInfo {
 }
 
 /// The argument of `rt_sigaction`.
-#[derive(Clone, Copy, Debug, Default, Pod, Zeroable)]
+#[derive(Clone, Copy, Default, Pod, Zeroable)]
 #[repr(C)]
 pub(crate) struct Action {
     pub(crate) handler: usize,

@@ -21,7 +21,7 @@ struct Processes {
     ended: Usage,
 }
 
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Default)]
 pub(crate) struct Usage {
     /// The time of the programs' own instructions.
     pub(crate) user: Span,

@@ -49,7 +49,7 @@ pub(crate) struct Connection {
     pub(crate) is_orphan: bool,
     /// True if this end has ended its stream before it learned of the end of the other.
     has_closed_first: bool,
-    claim: Claim,
+    pub(crate) claim: Claim,
     send_buffer_bytes: usize,
     receive_buffer_bytes: usize,
     /// The socket counts as readable with this many bytes.
@@ -248,10 +248,6 @@ impl Connection {
     /// Returns true if the program can neither send nor receive new bytes any more.
     pub(crate) const fn has_ended(&self) -> bool {
         matches!(self.phase, Phase::TimeWait | Phase::Over)
-    }
-
-    pub(crate) const fn claim(&self) -> Claim {
-        self.claim
     }
 
     pub(crate) fn readable_bytes(&self) -> usize {

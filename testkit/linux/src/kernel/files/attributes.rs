@@ -11,6 +11,7 @@ use interregnum_core::WallTime;
 use interregnum_sim::files::Attributes;
 use libc::*;
 use nix::errno::Errno;
+use syscalls::Sysno;
 
 /// Returns the file at a path. `flags` are those of `fchownat`.
 pub(super) fn file_at(
@@ -31,11 +32,7 @@ pub(super) fn file_of(kernel: &Kernel, call: &Call, fd: c_int) -> Outcome<Node> 
     kernel.node_of_descriptor(call.process, fd)
 }
 
-fn change(kernel: &mut Kernel, node: Node, edit: impl FnOnce(&mut Attributes)) -> Outcome {
-    change_with_event(kernel, node, IN_ATTRIB, edit)
-}
-
-fn change_with_event(
+fn change(
     kernel: &mut Kernel,
     node: Node,
     event: u32,
@@ -76,19 +73,12 @@ pub(in crate::kernel) fn fchmod(kernel: &mut Kernel, call: &mut Call) -> Outcome
     set_mode(kernel, node, mode)
 }
 
-pub(in crate::kernel) fn fchmodat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let dirfd = call.int(0);
-    let pathname = call.word(1);
-    let mode = call.unsigned(2);
-    let node = file_at(kernel, call, dirfd, pathname, 0)?;
-    set_mode(kernel, node, mode)
-}
-
+/// Also answers `fchmodat`, which has no flags.
 pub(in crate::kernel) fn fchmodat2(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let dirfd = call.int(0);
     let pathname = call.word(1);
     let mode = call.unsigned(2);
-    let flags = call.int(3);
+    let flags = if call.number == Sysno::fchmodat { 0 } else { call.int(3) };
     let node = file_at(kernel, call, dirfd, pathname, flags)?;
     set_mode(kernel, node, mode)
 }
@@ -101,22 +91,16 @@ fn set_mode(kernel: &mut Kernel, node: Node, mode: u32) -> Outcome {
     if device_of(node) == Some(Device::Assertions) {
         return Ok(0);
     }
-    change(kernel, node, |attributes| attributes.mode = mode & 0o7777)
+    change(kernel, node, IN_ATTRIB, |attributes| attributes.mode = mode & 0o7777)
 }
 
+/// Also answers `lchown`.
 pub(in crate::kernel) fn chown(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let pathname = call.word(0);
     let owner = call.int(1);
     let group = call.int(2);
-    let node = file_at(kernel, call, AT_FDCWD, pathname, 0)?;
-    keep_owner(kernel, node, owner, group)
-}
-
-pub(in crate::kernel) fn lchown(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let pathname = call.word(0);
-    let owner = call.int(1);
-    let group = call.int(2);
-    let node = file_at(kernel, call, AT_FDCWD, pathname, AT_SYMLINK_NOFOLLOW)?;
+    let flags = if call.number == Sysno::lchown { AT_SYMLINK_NOFOLLOW } else { 0 };
+    let node = file_at(kernel, call, AT_FDCWD, pathname, flags)?;
     keep_owner(kernel, node, owner, group)
 }
 
@@ -220,7 +204,7 @@ fn set_times(kernel: &mut Kernel, node: Node, [accessed, modified]: Times) -> Ou
         (Some(_), None) => IN_ACCESS,
         _ => IN_ATTRIB,
     };
-    change_with_event(kernel, node, event, |attributes| {
+    change(kernel, node, event, |attributes| {
         attributes.accessed = accessed.unwrap_or(attributes.accessed);
         attributes.modified = modified.unwrap_or(attributes.modified);
     })

@@ -2,10 +2,11 @@
 
 use super::file_systems::mounts;
 use super::layout::HOME;
+use crate::kernel::clocks::in_ticks;
 use crate::kernel::io::socket_lists::IpVersion;
 use crate::kernel::tasks::{Pid, Tid};
 use crate::kernel::{Kernel, MEMORY_BYTES, RELEASE, USER, USER_NAME};
-use interregnum_core::{FingerprintHasher, StableHash};
+use interregnum_core::Fingerprint;
 use interregnum_net::Protocol;
 use interregnum_sim::files::Name;
 use std::fmt::Write;
@@ -118,7 +119,7 @@ pub(super) const FIXED_FILES: &[FixedFile] = &[
     fixed("/proc/sys/kernel/pid_max", Source::Text("4194304\n")),
     fixed(
         "/proc/sys/kernel/random/boot_id",
-        Source::Made(|kernel| uuid(digest(&kernel.files.boot_id))),
+        Source::Made(|kernel| uuid(Fingerprint::of(&kernel.files.boot_id))),
     ),
     fixed("/proc/sys/kernel/random/uuid", Source::RandomUuid),
     fixed("/proc/sys/net/core/somaxconn", Source::Text("4096\n")),
@@ -188,7 +189,7 @@ impl Kernel {
             self.note_read_of_hosts_file();
         }
         match file.source {
-            Source::RandomUuid => uuid(digest(&self.random_bytes(16))),
+            Source::RandomUuid => uuid(Fingerprint::of(&self.random_bytes(16))),
             _ => file.text(self),
         }
     }
@@ -199,7 +200,7 @@ fn host_name(kernel: &Kernel) -> String {
 }
 
 fn machine_id(kernel: &Kernel) -> String {
-    format!("{:032x}\n", digest(&kernel.launch.host_name))
+    format!("{:032x}\n", Fingerprint::of(&kernel.launch.host_name).0)
 }
 
 fn users(_: &Kernel) -> String {
@@ -238,7 +239,7 @@ fn memory(_: &Kernel) -> String {
 
 /// All processors have always been idle.
 fn statistics(kernel: &Kernel) -> String {
-    let idle = hundredths_since_boot(kernel);
+    let idle = in_ticks(kernel.uptime());
     let count = u64::from(kernel.launch.processors);
     let mut text = format!("cpu  0 0 0 {} 0 0 0 0 0 0\n", idle * count);
     for number in 0..count {
@@ -254,22 +255,12 @@ fn statistics(kernel: &Kernel) -> String {
 }
 
 fn uptime(kernel: &Kernel) -> String {
-    let time = hundredths_since_boot(kernel);
+    let time = in_ticks(kernel.uptime());
     format!("{0}.{1:02} {0}.{1:02}\n", time / 100, time % 100)
 }
 
-fn hundredths_since_boot(kernel: &Kernel) -> u64 {
-    kernel.read_clock(libc::CLOCK_BOOTTIME).map_or(0, |time| time.as_nanos() / 10_000_000)
-}
-
-fn digest(value: &impl StableHash) -> u128 {
-    let mut hasher = FingerprintHasher::new();
-    value.fold(&mut hasher);
-    hasher.fingerprint().0
-}
-
 /// Returns a line with a UUID of version 4.
-fn uuid(bits: u128) -> String {
+fn uuid(Fingerprint(bits): Fingerprint) -> String {
     let hex = format!("{bits:032x}");
     format!("{}-{}-4{}-8{}-{}\n", &hex[..8], &hex[8..12], &hex[13..16], &hex[17..20], &hex[20..])
 }

@@ -10,6 +10,7 @@ use interregnum_sim::files::FileId;
 use libc::*;
 use nix::errno::Errno;
 use std::collections::{BTreeMap, VecDeque};
+use syscalls::Sysno;
 
 /// The default of `max_queued_events`.
 const MAX_QUEUED_EVENTS: usize = 16_384;
@@ -92,12 +93,9 @@ fn encode(watch: c_int, mask: u32, cookie: u32, name: &[u8]) -> Vec<u8> {
     event
 }
 
-pub(in crate::kernel) fn inotify_init(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    kernel.install(call.process, Object::Inotify(Inotify::default()), O_RDONLY)
-}
-
+/// Also answers `inotify_init`, which has no flags.
 pub(in crate::kernel) fn inotify_init1(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let flags = call.int(0);
+    let flags = if call.number == Sysno::inotify_init { 0 } else { call.int(0) };
     if flags & !(IN_CLOEXEC | IN_NONBLOCK) != 0 {
         return Err(Errno::EINVAL.into());
     }

@@ -12,7 +12,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(crate) struct Inputs {
     pub(crate) files: Vec<UsedFile>,
     /// The names of the real files in each folder that was listed, by its path in the node.
@@ -31,7 +31,6 @@ pub struct RealPath {
 }
 
 /// It need not exist.
-#[derive(Debug)]
 pub(crate) struct UsedFile {
     /// The path at which the node sees it.
     pub(crate) path: String,

@@ -32,7 +32,7 @@ const FILES_OF_USERS: [&str; 2] = ["/etc/group", "/etc/passwd"];
 const VOLATILE_FOLDERS: [&str; 2] = ["/dev/shm", "/run"];
 
 /// What a node has besides the content of its disk. It may differ between lives.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Layout {
     /// Each has an absolute path. They count as durable before the first life, and the program can change and remove them.
     /// A file that begins with `#!` is executable.

@@ -9,6 +9,7 @@ use interregnum_core::FileOperation;
 use interregnum_sim::files::{FileId, Kind};
 use libc::*;
 use nix::errno::Errno;
+use syscalls::Sysno;
 
 impl Kernel {
     /// Creates a file at a place that is free.
@@ -249,22 +250,13 @@ pub(in crate::kernel) fn rename(kernel: &mut Kernel, call: &mut Call) -> Outcome
     move_name(kernel, &UserPath::of(call, oldpath)?, &UserPath::of(call, newpath)?, 0)
 }
 
-pub(in crate::kernel) fn renameat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let olddirfd = call.int(0);
-    let oldpath = call.word(1);
-    let newdirfd = call.int(2);
-    let newpath = call.word(3);
-    let old = UserPath::at(call, olddirfd, oldpath)?;
-    let new = UserPath::at(call, newdirfd, newpath)?;
-    move_name(kernel, &old, &new, 0)
-}
-
+/// Also answers `renameat`, which has no flags.
 pub(in crate::kernel) fn renameat2(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let olddirfd = call.int(0);
     let oldpath = call.word(1);
     let newdirfd = call.int(2);
     let newpath = call.word(3);
-    let flags = call.int(4);
+    let flags = if call.number == Sysno::renameat { 0 } else { call.int(4) };
     let old = UserPath::at(call, olddirfd, oldpath)?;
     let new = UserPath::at(call, newdirfd, newpath)?;
     move_name(kernel, &old, &new, flags)

@@ -4,7 +4,6 @@ use super::tree::Tree;
 use super::{Files, Inputs};
 use interregnum_sim::files::{FileId, FirstFiles, Kind, Name, SavedFile};
 use std::collections::BTreeMap;
-use std::fmt;
 
 /// That is the size of a disk.
 const MAX_MEBIBYTES: u64 = 1_024;
@@ -27,12 +26,6 @@ struct Entry {
     folder: Option<usize>,
     name: Name,
     file: FileId,
-}
-
-impl fmt::Debug for PreparedFiles {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} prepared files", self.files.len())
-    }
 }
 
 impl Files {

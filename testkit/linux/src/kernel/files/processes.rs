@@ -15,7 +15,7 @@ use std::fmt::Write;
 /// The size that each process is said to have.
 const PAGES: u64 = 4096;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Part {
     Folder,
     Arguments,

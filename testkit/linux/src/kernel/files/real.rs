@@ -21,7 +21,7 @@ use std::sync::OnceLock;
 /// A program can ask for missing names without end. Those beyond this number in a folder are not remembered.
 const MAX_NAMES_FOR_MISSES: usize = 4_096;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct RealId(usize);
 
 #[derive(Default)]
@@ -34,7 +34,7 @@ pub(super) struct RealFiles {
     denied_path: OnceCell<PathBuf>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Origin {
     /// A folder of this computer such as `/usr`.
     System,

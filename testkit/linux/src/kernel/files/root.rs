@@ -6,15 +6,14 @@
 use super::Files;
 use super::real::{Origin, RealId};
 use super::tree::{Node, Tree};
-use crate::kernel::Departure;
-use crate::kernel::Kernel;
 use crate::kernel::call::Outcome;
+use crate::kernel::{Departure, Kernel};
 use interregnum_sim::files::{FIRST_TIME, FileId, FirstFiles, Kind, Name};
 use nix::errno::Errno;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct FileCopy {
     file: FileId,
     folder: FileId,

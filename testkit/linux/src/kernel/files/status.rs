@@ -15,6 +15,7 @@ use interregnum_sim::files::{
 };
 use libc::*;
 use nix::errno::Errno;
+use syscalls::Sysno;
 
 const BLOCK_BYTES: u64 = 4096;
 const NANOS_PER_SECOND: i64 = 1_000_000_000;
@@ -242,16 +243,12 @@ fn optional_path(call: &Call, dirfd: c_int, pathname: usize, flags: c_int) -> Ou
     UserPath::at(call, dirfd, pathname)
 }
 
+/// Also answers `lstat`.
 pub(in crate::kernel) fn stat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let pathname = call.word(0);
     let statbuf = call.word(1);
-    stat_at(kernel, call, &UserPath::of(call, pathname)?, statbuf, 0)
-}
-
-pub(in crate::kernel) fn lstat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let pathname = call.word(0);
-    let statbuf = call.word(1);
-    stat_at(kernel, call, &UserPath::of(call, pathname)?, statbuf, AT_SYMLINK_NOFOLLOW)
+    let flags = if call.number == Sysno::lstat { AT_SYMLINK_NOFOLLOW } else { 0 };
+    stat_at(kernel, call, &UserPath::of(call, pathname)?, statbuf, flags)
 }
 
 pub(in crate::kernel) fn newfstatat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
@@ -303,18 +300,12 @@ pub(in crate::kernel) fn access(kernel: &mut Kernel, call: &mut Call) -> Outcome
     check_access(kernel, &UserPath::of(call, pathname)?, mode, 0)
 }
 
-pub(in crate::kernel) fn faccessat(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let dirfd = call.int(0);
-    let pathname = call.word(1);
-    let mode = call.int(2);
-    check_access(kernel, &UserPath::at(call, dirfd, pathname)?, mode, 0)
-}
-
+/// Also answers `faccessat`, which has no flags.
 pub(in crate::kernel) fn faccessat2(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let dirfd = call.int(0);
     let pathname = call.word(1);
     let mode = call.int(2);
-    let flags = call.int(3);
+    let flags = if call.number == Sysno::faccessat { 0 } else { call.int(3) };
     check_access(kernel, &UserPath::at(call, dirfd, pathname)?, mode, flags)
 }
 

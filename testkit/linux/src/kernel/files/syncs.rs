@@ -1,15 +1,14 @@
 //! The calls that wait until changes are durable.
 
-use super::errors::FailedOperation;
-use super::errors::code_of;
+use super::errors::{FailedOperation, code_of};
 use super::fixed::Device;
 use super::transfers::device_of;
 use super::tree::Node;
 use crate::kernel::call::{Call, Channel, OnSignal, Outcome, Stop};
 use crate::kernel::io::ObjectId;
 use crate::kernel::{Departure, Kernel, Output};
-use interregnum_core::{DiskError, DiskOutcome, Span};
-use interregnum_sim::files::{FileId, MAX_FILE_BYTES, Record, SyncId, Ticket};
+use interregnum_core::{DiskError, Span};
+use interregnum_sim::files::{FileId, MAX_FILE_BYTES, SyncId};
 use libc::*;
 use nix::errno::Errno;
 use std::collections::BTreeSet;
@@ -64,22 +63,18 @@ impl SyncWait {
 
 impl Kernel {
     /// Takes the result of a `DiskChange::Sync`.
-    pub(crate) fn end_sync(&mut self, ticket: Ticket, outcome: DiskOutcome<Record>) {
-        let reported = match outcome {
-            DiskOutcome::Failed(error) => Some(error),
-            _ => None,
-        };
-        let error = self.change_files(|files| files.store.end_sync(ticket.number, reported));
+    pub(crate) fn end_sync(&mut self, sync: SyncId, reported: Option<DiskError>) {
+        let error = self.change_files(|files| files.store.end_sync(sync, reported));
         let mut finished = Vec::new();
         for (thread, wait) in &mut self.files.sync_waits {
-            if wait.ends_with(ticket.number, error) {
+            if wait.ends_with(sync, error) {
                 finished.push(*thread);
             }
         }
         for thread in finished {
             self.wake(Channel::Sync(thread));
         }
-        self.complete_requests(ticket.number, error);
+        self.complete_requests(sync, error);
     }
 
     /// Begins to make these parts of files durable. The wait ends with `result` if all goes well.

@@ -14,7 +14,7 @@ use litemap::LiteMap;
 use std::collections::BTreeSet;
 
 /// A file of any type.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Node {
     Own(FileId),
     Real(RealId),

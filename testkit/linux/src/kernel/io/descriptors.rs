@@ -212,9 +212,7 @@ impl Kernel {
     /// Does nothing if the descriptor is not open.
     fn close_descriptor(&mut self, process: Pid, number: c_int) {
         let Some(descriptor) = self.process_mut(process).descriptors.remove(number) else { return };
-        if let Object::File(_) = self.object(descriptor.object) {
-            self.on_close_of_descriptor(process, descriptor.object);
-        }
+        self.on_close_of_descriptor(process, descriptor.object);
         self.release_object(descriptor.object);
     }
 }

@@ -8,10 +8,10 @@ use crate::kernel::call::{Call, Channel, OnSignal, Outcome, Stop};
 use crate::kernel::tasks::Tid;
 use crate::kernel::time::read_timespec;
 use bytemuck::{Pod, Zeroable};
-use interregnum_core::Span;
 use libc::*;
 use nix::errno::Errno;
 use std::collections::{BTreeMap, BTreeSet};
+use syscalls::Sysno;
 
 /// The most instances in a chain in which each watches the next.
 const MAX_CHAIN_LENGTH: usize = 5;
@@ -135,45 +135,18 @@ pub(in crate::kernel) fn epoll_ctl(kernel: &mut Kernel, call: &mut Call) -> Outc
     Ok(0)
 }
 
-pub(in crate::kernel) fn epoll_wait(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let epfd = call.int(0);
-    let events = call.word(1);
-    let maxevents = call.int(2);
-    let timeout = call.int(3);
-    wait(kernel, call, epfd, events, maxevents, milliseconds(timeout))
-}
-
+/// Also answers `epoll_wait`, which has no mask of signals, and `epoll_pwait2`, whose timeout is a `timespec`.
 pub(in crate::kernel) fn epoll_pwait(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let epfd = call.int(0);
     let events = call.word(1);
     let maxevents = call.int(2);
-    let timeout = call.int(3);
-    let sigmask = call.word(4);
+    let timeout = match call.number {
+        Sysno::epoll_pwait2 => read_timespec(call.memory, call.word(3))?,
+        _ => milliseconds(call.int(3)),
+    };
+    let sigmask = if call.number == Sysno::epoll_wait { 0 } else { call.word(4) };
     let sigsetsize = call.word(5);
     kernel.use_mask(call, sigmask, sigsetsize)?;
-    wait(kernel, call, epfd, events, maxevents, milliseconds(timeout))
-}
-
-pub(in crate::kernel) fn epoll_pwait2(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let epfd = call.int(0);
-    let events = call.word(1);
-    let maxevents = call.int(2);
-    let timeout = call.word(3);
-    let sigmask = call.word(4);
-    let sigsetsize = call.word(5);
-    let timeout = read_timespec(call.memory, timeout)?;
-    kernel.use_mask(call, sigmask, sigsetsize)?;
-    wait(kernel, call, epfd, events, maxevents, timeout)
-}
-
-fn wait(
-    kernel: &mut Kernel,
-    call: &mut Call,
-    epfd: c_int,
-    events: usize,
-    maxevents: c_int,
-    timeout: Option<Span>,
-) -> Outcome {
     let id = kernel.object_of_call(call, epfd)?;
     let room = usize::try_from(maxevents).unwrap_or(0);
     if !(1..=MAX_EVENTS).contains(&room) || !kernel.is_epoll(id) {

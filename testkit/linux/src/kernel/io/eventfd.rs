@@ -5,6 +5,7 @@ use crate::kernel::Kernel;
 use crate::kernel::call::{Call, Outcome};
 use libc::*;
 use nix::errno::Errno;
+use syscalls::Sysno;
 
 const MAX_VALUE: u64 = u64::MAX - 1;
 
@@ -23,18 +24,10 @@ impl Counter {
     }
 }
 
-pub(in crate::kernel) fn eventfd(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let initval = call.unsigned(0);
-    open_counter(kernel, call, initval, 0)
-}
-
+/// Also answers `eventfd`, which has no flags.
 pub(in crate::kernel) fn eventfd2(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let initval = call.unsigned(0);
-    let flags = call.int(1);
-    open_counter(kernel, call, initval, flags)
-}
-
-fn open_counter(kernel: &mut Kernel, call: &Call, initval: u32, flags: c_int) -> Outcome {
+    let flags = if call.number == Sysno::eventfd { 0 } else { call.int(1) };
     if flags & !(EFD_CLOEXEC | EFD_NONBLOCK | EFD_SEMAPHORE) != 0 {
         return Err(Errno::EINVAL.into());
     }

@@ -2,9 +2,8 @@
 
 use crate::kernel::call::Outcome;
 use crate::tracer::Memory;
-use interregnum_net::Hosts;
-use interregnum_net::encode_address;
 use interregnum_net::hosts::Interface;
+use interregnum_net::{Hosts, encode_address};
 use libc::*;
 use nix::errno::Errno;
 use std::mem::offset_of;

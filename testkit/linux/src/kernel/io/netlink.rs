@@ -1,20 +1,18 @@
 //! The part of `NETLINK_ROUTE` that lists interfaces and their addresses, for `getifaddrs` and Go's `net.Interfaces`.
 
 use super::interfaces::{Link, distinct_interfaces};
-use super::sockets::{encode_family, family_of};
+use super::sockets::{encode_family, family_of, octets};
 use super::transfers::Delivery;
 use super::{Object, ObjectId};
 use crate::kernel::Kernel;
 use crate::kernel::call::Outcome;
 use crate::kernel::tasks::Pid;
 use bytemuck::{Pod, Zeroable};
-use interregnum_net::Options;
 use interregnum_net::hosts::Interface;
-use interregnum_net::{Error, Hosts, OptionName, Protocol};
+use interregnum_net::{Error, Hosts, OptionName, Options, Protocol};
 use libc::*;
 use nix::errno::Errno;
 use std::collections::VecDeque;
-use std::net::IpAddr;
 
 const HEADER_BYTES: usize = size_of::<Header>();
 const ALIGNMENT: usize = 4;
@@ -194,13 +192,6 @@ fn describe_address(interface: &Interface) -> Vec<u8> {
         add_attribute(&mut body, IFA_LABEL, &[interface.name.as_bytes(), &[0]].concat());
     }
     body
-}
-
-fn octets(ip: IpAddr) -> Vec<u8> {
-    match ip {
-        IpAddr::V4(ip) => ip.octets().to_vec(),
-        IpAddr::V6(ip) => ip.octets().to_vec(),
-    }
 }
 
 fn add_attribute(body: &mut Vec<u8>, kind: u16, value: &[u8]) {

@@ -3,8 +3,7 @@
 use super::{Object, ObjectId};
 use crate::kernel::call::{Call, Outcome};
 use crate::kernel::{Kernel, Output};
-use interregnum_net::Options;
-use interregnum_net::{Error, Network, OptionName};
+use interregnum_net::{Error, Network, OptionName, Options};
 use libc::*;
 use nix::errno::Errno;
 

@@ -7,6 +7,7 @@ use crate::kernel::tasks::Pid;
 use libc::*;
 use nix::errno::Errno;
 use std::collections::{BTreeSet, VecDeque};
+use syscalls::Sysno;
 
 const DEFAULT_BYTES: usize = 64 << 10;
 /// The default of `pipe-max-size`.
@@ -51,18 +52,10 @@ impl Pipe {
     }
 }
 
-pub(in crate::kernel) fn pipe(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let pipefd = call.word(0);
-    open_pipe(kernel, call, pipefd, 0)
-}
-
+/// Also answers `pipe`, which has no flags.
 pub(in crate::kernel) fn pipe2(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let pipefd = call.word(0);
-    let flags = call.int(1);
-    open_pipe(kernel, call, pipefd, flags)
-}
-
-fn open_pipe(kernel: &mut Kernel, call: &Call, pipefd: usize, flags: c_int) -> Outcome {
+    let flags = if call.number == Sysno::pipe { 0 } else { call.int(1) };
     if flags & !(O_CLOEXEC | O_NONBLOCK) != 0 {
         return Err(Errno::EINVAL.into());
     }

@@ -2,42 +2,25 @@
 
 use super::{Object, ObjectId};
 use crate::kernel::call::{Call, Outcome};
-use crate::kernel::tasks::{Pid, SignalInfo, SignalSet, Tid};
+use crate::kernel::tasks::{SignalInfo, SignalSet, Tid};
 use crate::kernel::{Kernel, USER};
 use libc::*;
 use nix::errno::Errno;
 use std::mem::offset_of;
+use syscalls::Sysno;
 
 const RECORD_BYTES: usize = size_of::<signalfd_siginfo>();
-const UNREADABLE_SIGNALS: u64 = 1 << (SIGKILL - 1) | 1 << (SIGSTOP - 1);
 
-pub(in crate::kernel) fn signalfd(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let fd = call.int(0);
-    let mask = call.word(1);
-    let sizemask = call.word(2);
-    watch_signals(kernel, call, fd, mask, sizemask, 0)
-}
-
+/// Also answers `signalfd`, which has no flags.
 pub(in crate::kernel) fn signalfd4(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let fd = call.int(0);
     let mask = call.word(1);
     let sizemask = call.word(2);
-    let flags = call.int(3);
-    watch_signals(kernel, call, fd, mask, sizemask, flags)
-}
-
-fn watch_signals(
-    kernel: &mut Kernel,
-    call: &Call,
-    fd: c_int,
-    mask: usize,
-    sizemask: usize,
-    flags: c_int,
-) -> Outcome {
+    let flags = if call.number == Sysno::signalfd { 0 } else { call.int(3) };
     if sizemask != size_of::<u64>() {
         return Err(Errno::EINVAL.into());
     }
-    let wanted = SignalSet(call.memory.read::<u64>(mask)? & !UNREADABLE_SIGNALS);
+    let wanted = SignalSet::blockable(call.memory.read(mask)?);
     if flags & !(SFD_CLOEXEC | SFD_NONBLOCK) != 0 {
         return Err(Errno::EINVAL.into());
     }
@@ -56,7 +39,7 @@ fn watch_signals(
 impl Kernel {
     /// Gives each `signalfd` an edge, because a signal has become pending. Processes can share one, so none has an owner. A thread
     /// that looks sees only its own signals.
-    pub(in crate::kernel) fn notify_signal_descriptors(&mut self, _: Pid) {
+    pub(in crate::kernel) fn notify_signal_descriptors(&mut self) {
         let readers: Vec<ObjectId> = self.objects.signal_readers.iter().copied().collect();
         for id in readers {
             self.notify(id, EPOLLIN);

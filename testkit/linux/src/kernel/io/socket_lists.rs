@@ -1,6 +1,7 @@
 //! The lists of sockets in `/proc/net`. Start scripts read them through `ss`, `netstat` or `lsof`, to wait for a port.
 
 use super::Object;
+use super::sockets::octets;
 use crate::kernel::Kernel;
 use interregnum_net::Protocol;
 use libc::{SOCK_DGRAM, c_int};
@@ -107,12 +108,8 @@ impl Kernel {
 
 /// Linux prints each word of an address as a number in the order of the processor.
 fn encode(address: SocketAddr) -> String {
-    let octets = match address.ip() {
-        IpAddr::V4(ip) => ip.octets().to_vec(),
-        IpAddr::V6(ip) => ip.octets().to_vec(),
-    };
     let mut text = String::new();
-    for word in octets.as_chunks().0 {
+    for word in octets(address.ip()).as_chunks().0 {
         _ = write!(text, "{:08X}", u32::from_ne_bytes(*word));
     }
     format!("{text}:{:04X}", address.port())

@@ -8,6 +8,8 @@ use crate::tracer::Memory;
 use interregnum_net::{decode_address, encode_address};
 use libc::*;
 use nix::errno::Errno;
+use std::net::IpAddr;
+use syscalls::Sysno;
 
 /// They have the values of `O_NONBLOCK` and `O_CLOEXEC`.
 const OPENING_FLAGS: c_int = SOCK_NONBLOCK | SOCK_CLOEXEC;
@@ -38,6 +40,13 @@ pub(super) fn family_of(address: &[u8]) -> Option<c_int> {
 /// Returns the first field of a `sockaddr`.
 pub(super) fn encode_family(family: c_int) -> Vec<u8> {
     u16::try_from(family).unwrap_or(0).to_ne_bytes().to_vec()
+}
+
+pub(super) fn octets(ip: IpAddr) -> Vec<u8> {
+    match ip {
+        IpAddr::V4(ip) => ip.octets().to_vec(),
+        IpAddr::V6(ip) => ip.octets().to_vec(),
+    }
 }
 
 impl Kernel {
@@ -126,29 +135,12 @@ pub(in crate::kernel) fn listen(kernel: &mut Kernel, call: &mut Call) -> Outcome
     Ok(0)
 }
 
-pub(in crate::kernel) fn accept(kernel: &mut Kernel, call: &mut Call) -> Outcome {
-    let sockfd = call.int(0);
-    let addr = call.word(1);
-    let addrlen = call.word(2);
-    accept_connection(kernel, call, sockfd, addr, addrlen, 0)
-}
-
+/// Also answers `accept`, which has no flags.
 pub(in crate::kernel) fn accept4(kernel: &mut Kernel, call: &mut Call) -> Outcome {
     let sockfd = call.int(0);
     let addr = call.word(1);
     let addrlen = call.word(2);
-    let flags = call.int(3);
-    accept_connection(kernel, call, sockfd, addr, addrlen, flags)
-}
-
-fn accept_connection(
-    kernel: &mut Kernel,
-    call: &mut Call,
-    sockfd: c_int,
-    addr: usize,
-    addrlen: usize,
-    flags: c_int,
-) -> Outcome {
+    let flags = if call.number == Sysno::accept { 0 } else { call.int(3) };
     let id = kernel.socket_of_call(call, sockfd)?;
     if flags & !OPENING_FLAGS != 0 {
         return Err(Errno::EINVAL.into());

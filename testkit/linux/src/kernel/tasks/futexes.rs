@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 /// Linux gives up on a list of robust mutexes after this many.
 const MAX_ROBUST_MUTEXES: usize = 2048;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Key {
     /// An address in the memory of this process.
     Private(Pid, usize),
@@ -20,7 +20,7 @@ pub(super) enum Key {
 }
 
 /// A futex, and a number that grows with each waiter.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Place(Key, u64);
 
 #[derive(Default)]

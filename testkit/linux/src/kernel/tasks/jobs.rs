@@ -4,7 +4,7 @@ use super::{INIT, Pid, SignalInfo};
 use crate::kernel::Kernel;
 
 /// The number of the first process of a job.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct JobId(pub(super) Pid);
 
 impl Kernel {

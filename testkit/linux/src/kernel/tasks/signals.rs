@@ -14,7 +14,7 @@ const FIRST_REAL_TIME_SIGNAL: c_int = 32;
 const MAX_QUEUED: usize = 4096;
 
 /// Signal 1 is the lowest bit.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(in crate::kernel) struct SignalSet(pub(in crate::kernel) u64);
 
 impl SignalSet {
@@ -27,7 +27,7 @@ impl SignalSet {
     }
 
     /// Returns the set without the two signals that nothing can block.
-    pub(super) const fn blockable(bits: u64) -> Self {
+    pub(in crate::kernel) const fn blockable(bits: u64) -> Self {
         Self(bits & !(Self::of(SIGKILL).0 | Self::of(SIGSTOP).0))
     }
 }
@@ -226,7 +226,7 @@ impl Kernel {
 
     fn announce_signal(&mut self, process: Pid) {
         self.wake(Channel::Signals(process));
-        self.notify_signal_descriptors(process);
+        self.notify_signal_descriptors();
     }
 
     fn blocked(&self, id: Tid) -> SignalSet {

@@ -14,7 +14,7 @@ const MAX_TIMERS: usize = 4096;
 /// A shorter period counts as this one, because each turn of a timer is a step of the simulator.
 const MIN_PERIOD: Span = Span::micros(100);
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::kernel) enum TimerName {
     /// For example `ITIMER_REAL`.
     Interval(c_int),

@@ -3,9 +3,8 @@
 //! They decide what a process may become, but do not separate processes: each file seems to belong to the process that asks.
 
 use super::Pid;
-use crate::kernel::Departure;
 use crate::kernel::call::{Call, Outcome};
-use crate::kernel::{Kernel, USER};
+use crate::kernel::{Departure, Kernel, USER};
 use libc::*;
 use nix::errno::Errno;
 use syscalls::Sysno;

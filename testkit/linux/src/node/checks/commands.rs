@@ -25,9 +25,7 @@ impl CommandCheck {
     pub(crate) fn new(name: &'static str) -> Self {
         Self { name, counts: PropertyCounts::new(Self::property(name)) }
     }
-}
 
-impl CommandCheck {
     fn failure(&mut self, node: NodeId, command: FailedCommand, now: TrueTime) -> Failure {
         let Mishap { what: action, ending } = command.mishap;
         let failure = self.counts.violation_by(Cause::Command { node: node.0, action, ending });

@@ -54,7 +54,7 @@ impl ForbiddenLines {
     }
 
     fn judge(&mut self, node: NodeId, line: &str, now: TrueTime, report: &mut Report) {
-        let version = read_node(node, |record| record.version().clone());
+        let version = read_node(node, |record| record.version.clone());
         let patterns = &version.program.forbidden_lines;
         if patterns.is_empty() || self.traceback.is_some() {
             return;

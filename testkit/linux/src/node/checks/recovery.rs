@@ -75,6 +75,6 @@ fn mishap_of(server: &UnreadyServer) -> Mishap {
 }
 
 fn describe_missing_sign(node: NodeId) -> String {
-    let sign = read_node(node, |record| record.version().program.ready.clone());
+    let sign = read_node(node, |record| record.version.program.ready.clone());
     sign.map_or_else(|| "is not ready".to_owned(), |sign| sign.describe_lack())
 }

@@ -115,7 +115,7 @@ fn note_departures(report: &mut Report) {
     let mut departures = BTreeSet::new();
     read_run(|run| {
         for (node, record) in run.nodes.iter() {
-            for departure in record.departures() {
+            for departure in &record.departures {
                 departures.insert((kind_of(node), departure.clone()));
             }
         }
@@ -192,7 +192,7 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
         }
         self.note_vacant_roles(report);
         note_departures(report);
-        for (node, ending) in read_run(|run| run.recovery.fatal_endings().clone()) {
+        for (node, ending) in read_run(|run| run.recovery.fatal_endings.clone()) {
             report.note(format!(
                 "{} {ending}; that is no failure only because it may be restarted",
                 host_of(node)
@@ -207,9 +207,9 @@ impl<M: RunsPrograms> Check<M> for Supervisor {
     fn counts(&self) -> Vec<(&'static str, u64)> {
         read_run(|run| {
             vec![
-                (PROGRAM_EXITS, run.recovery.exit_count()),
-                (SYSTEM_CALLS, run.costs.call_count()),
-                (PROCESS_CRASHES, run.recovery.crash_count()),
+                (PROGRAM_EXITS, run.recovery.exit_count),
+                (SYSTEM_CALLS, run.costs.call_count),
+                (PROCESS_CRASHES, run.recovery.crash_count),
                 (CHILD_CRASHES, self.child_crash_count),
                 (PROGRAMS_NOT_READY, self.unready_count),
             ]

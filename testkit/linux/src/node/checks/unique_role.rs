@@ -122,11 +122,11 @@ impl UniqueRole {
 
     /// Returns the time until which pauses and rests excuse a node, or `None` while it is paused.
     fn excused_until(&self, node: NodeId) -> Option<TrueTime> {
-        let until = read_node(node, |it| (!it.is_paused()).then(|| it.held_up_until()))?;
+        let until = read_node(node, |it| (!it.is_paused()).then_some(it.held_up_until))?;
         let end = TrueTime::ZERO.after(until);
         let Some(ended) = self.ended_excuses.get(&node) else { return Some(end) };
         // A later pause or rest is a new excuse, but only for its own length.
-        let later_stalls = read_node(node, NodeRecord::stalled_time) - ended.stalled_time;
+        let later_stalls = read_node(node, |it| it.stalled_time) - ended.stalled_time;
         if later_stalls == Span::ZERO {
             return Some(end.min(ended.at));
         }
@@ -134,11 +134,11 @@ impl UniqueRole {
     }
 
     fn stalled_until(node: NodeId) -> TrueTime {
-        TrueTime::ZERO.after(read_node(node, NodeRecord::stalled_until))
+        TrueTime::ZERO.after(read_node(node, |it| it.stalled_until))
     }
 
     fn end_excuse(&mut self, node: NodeId, now: TrueTime) {
-        let stalled_time = read_node(node, NodeRecord::stalled_time);
+        let stalled_time = read_node(node, |it| it.stalled_time);
         if self.ended_excuses.get(&node).is_none_or(|it| it.stalled_time != stalled_time) {
             self.ended_excuses.insert(node, EndedExcuse { at: now, stalled_time });
         }
@@ -316,7 +316,7 @@ impl<M: RunsPrograms> Check<M> for UniqueRole {
         };
         let now = view.now();
         let Some(Fact(action)) = M::as_fact(fact) else { return };
-        let version = read_node(node, |record| record.version().clone());
+        let version = read_node(node, |record| record.version.clone());
         let mut roles = version.program.roles.iter();
         let Some(own) = roles.find(|role| role.name == self.role) else { return };
         match action {

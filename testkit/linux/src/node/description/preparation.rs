@@ -11,7 +11,7 @@ use crate::node::life::assertions::require_true;
 use crate::node::logs;
 use crate::node::logs::last_lines::LastLines;
 use crate::node::logs::lines::{Line, OpenLine};
-use interregnum_core::{DiskImage, DiskOutcome, Life, LocalTime, Span, WallTime};
+use interregnum_core::{DiskImage, Life, LocalTime, Span, WallTime};
 use interregnum_net::{Computers, Hosts, PrintedRun};
 use interregnum_sim::check::cause::describe_last_lines;
 use std::collections::BTreeMap;
@@ -106,7 +106,7 @@ fn run_alone(kernel: &mut Kernel, log: &mut impl FnMut(Line)) -> Result<(), Stri
         for output in std::mem::take(&mut kernel.outputs) {
             match output {
                 Output::Disk(DiskChange::Sync(_, ticket)) | Output::DiskAccess(ticket) => {
-                    kernel.end_sync(ticket, DiskOutcome::Synced)
+                    kernel.end_sync(ticket.number, None)
                 }
                 Output::Printed(_, bytes) => {
                     for line in open_line.append(&bytes) {

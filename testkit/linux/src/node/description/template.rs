@@ -59,11 +59,7 @@ impl Template {
         while let Some((before, after)) = rest.split_once('{') {
             text += before;
             // Shells and many formats of configuration have `${name}`.
-            let found = if before.ends_with('$') {
-                None
-            } else {
-                placeholder(after, scope == Scope::Each)?
-            };
+            let found = if before.ends_with('$') { None } else { placeholder(after, scope)? };
             if let Some((part, remaining)) = found {
                 parts.push(Part::Text(std::mem::take(&mut text)));
                 parts.push(part);
@@ -140,7 +136,7 @@ fn single_node(hosts: &Hosts, host: &str) -> Result<NodeId, String> {
 }
 
 /// Reads the placeholder after an opening brace, and returns it with the rest of the text. `None` means that the brace is text.
-fn placeholder(text: &str, is_in_each: bool) -> Result<Option<(Part, &str)>, String> {
+fn placeholder(text: &str, scope: Scope) -> Result<Option<(Part, &str)>, String> {
     let (word, rest) = split_name(text);
     if let Some(rest) = rest.strip_prefix('}') {
         return Ok(field_named(word)?.map(|field| (Part::Own(field), rest)));
@@ -159,7 +155,7 @@ fn placeholder(text: &str, is_in_each: bool) -> Result<Option<(Part, &str)>, Str
     {
         return Ok(Some((Part::Text(format!("{{{name}}}")), rest)));
     }
-    if word == "each" && is_in_each {
+    if word == "each" && scope == Scope::Each {
         return Err(format!("{EACH_FORM} cannot contain another one"));
     }
     if word == "each" {

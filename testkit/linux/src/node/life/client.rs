@@ -2,12 +2,10 @@
 
 use super::assertions::SDK_GREETING;
 use super::endings::{MIN_DOWN_TIME, RESTART_DELAY};
-use super::facts::{Action, report};
+use super::facts::{Action, Mishap, report};
 use super::machine::Process;
-use super::run::nodes::NodeRecord;
 use super::run::{with_node, with_run};
 use crate::node::description::template::host_name;
-use crate::node::life::facts::Mishap;
 use crate::node::logs::lines::OpenLine;
 use interregnum_core::{CallId, Context, NodeId, Span};
 use interregnum_net::Hosts;
@@ -256,7 +254,7 @@ impl Process {
 
     pub(super) fn note_work_of_client(&self) {
         if self.client.is_some() {
-            with_node(self.node(), NodeRecord::on_work_as_client);
+            with_node(self.node(), |record| record.has_worked_as_client = true);
         }
     }
 }

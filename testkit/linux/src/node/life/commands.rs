@@ -1,13 +1,12 @@
 //! Starts and ends the commands in one life of a node.
 
-use super::facts::{Action, report};
+use super::facts::{Action, FailedCommand, Mishap, report};
 use super::machine::Process;
 use super::run::start_order::Departure;
 use super::run::with_run;
 use crate::kernel::files::HISTORY_PATH;
 use crate::kernel::{Ending, JobId};
 use crate::node::checks::coverage::note_own_check;
-use crate::node::life::facts::{FailedCommand, Mishap};
 use crate::node::logs::last_lines::LastLines;
 use crate::node::logs::lines::{Line, OpenLine};
 use interregnum_core::{Context, Span};

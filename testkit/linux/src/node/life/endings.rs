@@ -1,12 +1,11 @@
 //! The end of a program and of its life: whether it fails the run, when the next life begins, and what that life inherits.
 
-use super::facts::{Action, report};
+use super::facts::{Action, Mishap, report};
 use super::machine::{Phase, Process};
 use super::run::recovery::{Exit, STEADY_TIME};
 use super::run::start_order::Departure;
 use super::run::{with_node, with_run};
 use crate::kernel::Ending;
-use crate::node::life::facts::Mishap;
 use crate::node::logs::evidence::Evidence;
 use crate::node::logs::with_evidence;
 use interregnum_core::{Context, Span};
@@ -88,7 +87,7 @@ impl Process {
             // A restarted program may count as ready before it has read its files. A new version may need what the old one
             // could do without.
             if (!self.is_ready || cx.life().0 > 1) && !with_run(|run| run.has_upgrade()) {
-                let harmless = with_node(self.node(), |it| it.harmless_shortfalls().clone());
+                let harmless = with_node(self.node(), |it| it.harmless_shortfalls.clone());
                 self.kernel.shortfalls.forget(&harmless);
             }
             return self
@@ -121,7 +120,7 @@ impl Process {
     }
 
     fn has_worked_as_client(&self) -> bool {
-        with_node(self.node(), |record| record.has_worked_as_client())
+        with_node(self.node(), |record| record.has_worked_as_client)
     }
 
     pub(super) fn fail(&mut self, mishap: Mishap, cx: &mut Context<'_, Self>) {
@@ -153,7 +152,7 @@ impl Process {
         {
             paths.extend(self.kernel.inputs().paths);
             with_node(self.node(), |record| {
-                paths.extend(record.layout().prepared.inputs.paths.clone())
+                paths.extend(record.layout.prepared.inputs.paths.clone())
             });
         }
     }
@@ -166,7 +165,7 @@ impl Process {
         evidence.add_inputs(&format!("{}{upgrade}", self.host), processor, &self.kernel.inputs());
         with_node(self.node(), |record| {
             let reader = format!("the preparation of {}", self.host);
-            evidence.add_inputs(&reader, processor, &record.layout().prepared.inputs);
+            evidence.add_inputs(&reader, processor, &record.layout.prepared.inputs);
         });
         // A refusal drops the machine of its step before the run learns of its end.
         if evidence.is_run_over() || std::thread::panicking() {
@@ -181,13 +180,14 @@ impl Drop for Process {
         let is_run_over = with_evidence(|evidence| evidence.is_run_over()) == Some(true);
         let end = if is_run_over { Span::MAX } else { with_run(|run| run.now()) + Span::nanos(1) };
         self.write_due_cores(end);
-        with_node(self.node(), |record| record.keep_copies_of(&self.kernel.files));
+        with_node(self.node(), |record| record.layout.copies = self.kernel.files.copies());
         with_evidence(|evidence| self.leave_evidence(evidence));
         self.report_used_paths();
         Computers::keep_network(&self.kernel.net);
         let leftovers = self.kernel.files.take_leftovers();
         if !leftovers.keep_whole_step() {
-            with_node(self.node(), |record| record.drop_unseen_lines_of(self.kernel.net.life));
+            let life = self.kernel.net.life;
+            with_node(self.node(), |record| record.unseen_lines.retain(|line| line.life != life));
         }
         Computers::with_leftovers(self.node(), |kept| *kept = leftovers);
     }

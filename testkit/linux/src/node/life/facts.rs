@@ -161,24 +161,12 @@ impl StableHash for Bytes {
 /// Reports tell a fact that begins with "program" in its own words, and leave out an empty one.
 impl Debug for Fact {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.0 {
-            Action::Printed(line) => {
-                write!(f, "program prints `{}`", escaped(line.text(), MAX_SHOWN_CHARS))
-            }
-            Action::BeganCommand { name } => write!(f, "program {}", describe_start(name)),
-            Action::Violated { name, .. } => write!(f, "program violates `{name}`"),
-            Action::Unfinished { .. }
-            | Action::ChangedRole { .. }
-            | Action::TookTerm { .. }
-            | Action::EndedCommand { .. }
-            | Action::Began
-            | Action::Called(_) => Ok(()),
-            Action::Notable(what)
-            | Action::Exited(what)
-            | Action::Failed(Mishap { what, .. })
-            | Action::LostChild { what, .. } => {
-                write!(f, "program {what}")
-            }
+        if let Action::Printed(line) = &self.0 {
+            return write!(f, "program prints `{}`", escaped(line.text(), MAX_SHOWN_CHARS));
+        }
+        match self.0.activity() {
+            Some(Activity::Exits(what) | Activity::Undergoes(what)) => write!(f, "program {what}"),
+            _ => Ok(()),
         }
     }
 }

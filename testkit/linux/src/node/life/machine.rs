@@ -162,14 +162,14 @@ impl Machine for Process {
         }
         let starts_late = with_run(|run| run.starts_late(node, &process.kernel.net.hosts));
         if process.version.program.has_faults_at_start || starts_late {
-            with_node(node, NodeRecord::stop_awaiting);
+            with_node(node, |record| record.is_awaited = false);
         }
         if process.version.program.is_client {
             process.client = Some(Client::default());
         } else {
             with_run(|run| run.recovery.add_server(node));
         }
-        for line in with_node(node, |record| record.unseen_lines().clone()) {
+        for line in with_node(node, |record| record.unseen_lines.clone()) {
             report(Action::Printed(line), cx);
         }
         process.run(cx);
@@ -205,9 +205,9 @@ impl Machine for Process {
             Input::Call { id, call } => self.on_request(id, call, cx),
             Input::Timer(Wake) => self.armed = None,
             Input::Disk { ticket, outcome: DiskOutcome::Failed(error) } => {
-                self.kernel.end_sync(ticket.0, DiskOutcome::Failed(error));
+                self.kernel.end_sync(ticket.0.number, Some(error));
             }
-            Input::Disk { ticket, .. } => self.kernel.end_sync(ticket.0, DiskOutcome::Synced),
+            Input::Disk { ticket, .. } => self.kernel.end_sync(ticket.0.number, None),
             _ => {}
         }
         if preview.is_paused {
@@ -282,7 +282,7 @@ impl Process {
         with_run(|run| {
             run.costs.add_step(purpose, real_time() - start, take(&mut self.kernel.call_count));
             run.costs.add_other_user_time(user_time);
-            run.recovery.add_crashes(take(&mut self.kernel.crash_count));
+            run.recovery.crash_count += take(&mut self.kernel.crash_count);
         });
     }
 

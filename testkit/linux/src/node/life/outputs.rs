@@ -1,13 +1,12 @@
 //! Passes on what a kernel has done: packets, changes of files and printed lines. A line can show that the program is ready.
 
-use super::facts::{Action, Bytes, Fact, FileRecord, FileTicket, report};
+use super::facts::{Action, Bytes, Fact, FileRecord, FileTicket, Mishap, report};
 use super::file_activities::activities_of;
 use super::machine::{Phase, Process, refuse};
 use super::run::{with_node, with_run};
 use crate::kernel::files::{DiskChange, within_home};
 use crate::kernel::{Output, Stream, signal_name};
 use crate::node::description::program::ReadySign;
-use crate::node::life::facts::Mishap;
 use crate::node::logs::add_to_list;
 use crate::node::logs::evidence::CALLS;
 use crate::node::logs::lines::{
@@ -163,7 +162,7 @@ impl Process {
 
     pub(super) fn report_line(&mut self, line: Line, cx: &mut Context<'_, Self>) {
         self.lines.push(line.clone());
-        with_node(self.node(), |record| record.add_unseen_line(line.clone()));
+        with_node(self.node(), |record| record.unseen_lines.push_back(line.clone()));
         report(Action::Printed(line), cx);
     }
 }

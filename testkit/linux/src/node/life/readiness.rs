@@ -1,11 +1,10 @@
 //! Starts the program of a life when its time has come, and decides when it is ready.
 
-use super::facts::{Action, report};
+use super::facts::{Action, Mishap, report};
 use super::machine::{Phase, Process};
 use super::run::start_order::Departure;
 use super::run::{with_node, with_run};
 use crate::node::description::program::ReadySign;
-use crate::node::life::facts::Mishap;
 use interregnum_core::{Context, Span};
 
 impl Process {
@@ -94,11 +93,11 @@ impl Process {
             }
             self.become_ready();
         }
-        if self.is_ready || !with_node(self.node(), |record| record.is_awaited()) {
+        if self.is_ready || !with_node(self.node(), |record| record.is_awaited) {
             return None;
         }
         let limit = self.max_start_time();
-        let deadline = with_node(self.node(), |record| record.first_start_at())? + limit;
+        let deadline = with_node(self.node(), |record| record.first_start_at)? + limit;
         if self.kernel.elapsed < deadline {
             return Some(deadline - self.kernel.elapsed);
         }

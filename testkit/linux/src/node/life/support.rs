@@ -164,7 +164,7 @@ impl<M: RunsPrograms> RealPrograms<AnyMachine> for Support<M> {
     fn story_lines(&self) -> fn(&Erased) -> Option<String> {
         |fact| {
             let line = line_in::<M>(fact.typed())?;
-            let version = read_node(line.node, |record| record.version().clone());
+            let version = read_node(line.node, |record| record.version.clone());
             let is_chosen = version.program.story_lines.iter().any(|it| matches(it, line.text()));
             is_chosen.then(|| escaped(&without_colours(line.text()), MAX_SHOWN_CHARS))
         }
@@ -248,7 +248,7 @@ fn record_in<M: RunsPrograms>(record: &Erased) -> Option<&FileRecord> {
 
 /// Returns `None` for a node that runs no program.
 fn layout_and_next_life(node: NodeId) -> Option<(Layout, Life)> {
-    with_run(|run| run.nodes.get(node).map(|record| (record.layout().clone(), record.next_life())))
+    with_run(|run| run.nodes.get(node).map(|record| (record.layout.clone(), record.next_life())))
 }
 
 /// The operating system of a test without tokio nodes.

@@ -23,6 +23,7 @@ pub(crate) fn are_calls_wanted() -> bool {
     std::env::var_os("INTERREGNUM_CALLS").is_some_and(|value| !value.is_empty() && value != "0")
 }
 
+#[derive(Default)]
 pub(crate) struct Evidence {
     folder: PathBuf,
     /// True once a machine that is dropped holds the last state of its node's files.
@@ -39,15 +40,7 @@ pub(crate) struct Evidence {
 
 impl Evidence {
     pub(crate) fn new(folder: &Path) -> Self {
-        Self {
-            folder: folder.to_owned(),
-            is_run_over: false,
-            lists: BTreeMap::new(),
-            after_power_failures: BTreeMap::new(),
-            inputs: RunInputs::default(),
-            wanted_cores: None,
-            has_failed: false,
-        }
+        Self { folder: folder.to_owned(), ..Self::default() }
     }
 
     pub(crate) const fn is_run_over(&self) -> bool {

@@ -10,8 +10,9 @@ use interregnum_sim::prelude::*;
 use interregnum_sim::scenario::{Duration, SeamTrigger};
 use interregnum_sim::system::erased::DynSystem;
 use interregnum_testkit::{Conventions, Frontend, SetupOf, Simulation};
-use interregnum_workloads::checks_never_naming;
-use interregnum_workloads::{ALL_PROPERTIES, Callers, Clients, Kind, Load, SERVED};
+use interregnum_workloads::{
+    ALL_PROPERTIES, Callers, Clients, Kind, Load, SERVED, checks_never_naming,
+};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value};

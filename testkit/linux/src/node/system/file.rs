@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 /// The servers of a cluster, and the client that talks to them. Commands, values of the environment and texts of files can have
 /// placeholders such as `{host}`, `{address}` and `{here}`.
-#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+#[derive(Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(title = "Interregnum programs")]
 pub(super) struct ProgramsFile {
@@ -50,7 +50,7 @@ pub(super) struct ProgramsFile {
 }
 
 /// A number of servers of several kinds. None of these kinds needs a server besides, unless it has its own `needs`.
-#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+#[derive(Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct SharedNeed {
     /// The number of servers.
@@ -70,7 +70,7 @@ impl ProgramsFile {
 }
 
 /// The word `all`, or a list of kinds of faults.
-#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+#[derive(Deserialize, Serialize, JsonSchema)]
 #[serde(untagged, expecting = "expected \"all\", or a list of kinds of faults")]
 pub(super) enum SparedFrom {
     Word(#[schemars(regex(pattern = "^all$"))] String),
@@ -81,7 +81,7 @@ pub(super) enum SparedFrom {
 macro_rules! with_program_fields {
     ($(#[$meta:meta])* struct $Name:ident { $($own:tt)* } $(#[$command_meta:meta])* command) => {
         $(#[$meta])*
-        #[derive(Debug, Deserialize, Serialize, JsonSchema)]
+        #[derive(Deserialize, Serialize, JsonSchema)]
         #[serde(deny_unknown_fields)]
         pub(super) struct $Name {
             $($own)*
@@ -250,7 +250,7 @@ with_program_fields! {
 }
 
 /// The commands of a server. They have its environment and its files.
-#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+#[derive(Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ServerCommands {
     /// The folder of the executables.
@@ -261,7 +261,7 @@ pub(super) struct ServerCommands {
 }
 
 /// A server that differs from another one in these fields.
-#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+#[derive(Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Variant {
     /// Another program and its arguments.
@@ -279,7 +279,7 @@ pub(super) struct Variant {
 }
 
 /// The printed lines that tell when a node has a role.
-#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+#[derive(Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct RoleLines {
     /// A regular expression for the line with which the role begins.

@@ -5,6 +5,7 @@ use crate::node::life::machine::Process;
 use interregnum_sim::prelude::*;
 use std::collections::BTreeMap;
 
+#[derive(Default)]
 pub(super) struct PreferredServers {
     /// The nodes of each kind.
     kinds: Vec<NodeSet>,
@@ -26,14 +27,8 @@ struct Read {
 }
 
 impl PreferredServers {
-    pub(super) const fn new(kinds: Vec<NodeSet>) -> Self {
-        Self {
-            kinds,
-            reads: BTreeMap::new(),
-            reached: NodeSet::EMPTY,
-            avoided: NodeSet::EMPTY,
-            without_data: NodeSet::EMPTY,
-        }
+    pub(super) fn new(kinds: Vec<NodeSet>) -> Self {
+        Self { kinds, ..Self::default() }
     }
 
     fn on_result(&mut self, Read { server, peers, .. }: &Read) {

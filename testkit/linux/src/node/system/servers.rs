@@ -4,6 +4,7 @@ use super::file::{ProgramFields, RoleLines, Server, SparedFrom, Variant};
 use super::programs::ProgramReader;
 use crate::node::description::pattern::parse_pattern;
 use crate::node::description::program::{Program, ReadySign, Role};
+use crate::node::description::template::Template;
 use interregnum_core::Span;
 use interregnum_net::Hosts;
 use interregnum_sim::files::Level;
@@ -81,30 +82,12 @@ impl ProgramReader<'_> {
         program = self.with_exemptions(path, server, program);
         self.add_readiness(path, server, &mut program);
         self.add_roles(path, server, hosts, &mut program);
-        for (index, pattern) in server.never_prints.iter().enumerate() {
-            program
-                .forbidden_lines
-                .extend(self.regex(&format!("{path}.never_prints[{index}]"), pattern));
-        }
-        for (index, pattern) in server.story_lines.iter().enumerate() {
-            program
-                .story_lines
-                .extend(self.regex(&format!("{path}.story_lines[{index}]"), pattern));
-        }
-        for (index, name) in server.host_names.iter().enumerate() {
-            program.host_names.push(self.template(
-                &format!("{path}.host_names[{index}]"),
-                name,
-                hosts,
-            ));
-        }
-        for (index, word) in server.prepare.iter().enumerate() {
-            program.preparation.push(self.template(
-                &format!("{path}.prepare[{index}]"),
-                word,
-                hosts,
-            ));
-        }
+        program.forbidden_lines =
+            self.regexes(&format!("{path}.never_prints"), &server.never_prints);
+        program.story_lines = self.regexes(&format!("{path}.story_lines"), &server.story_lines);
+        program.host_names =
+            self.templates(&format!("{path}.host_names"), &server.host_names, hosts);
+        program.preparation = self.templates(&format!("{path}.prepare"), &server.prepare, hosts);
         self.mount_here_for(server.prepare.iter(), &mut program);
         if let Some(commands) = &server.commands {
             self.add_commands(
@@ -115,6 +98,22 @@ impl ProgramReader<'_> {
             );
         }
         program
+    }
+
+    fn regexes(&mut self, path: &str, patterns: &[String]) -> Vec<Regex> {
+        let mut regexes = Vec::new();
+        for (index, pattern) in patterns.iter().enumerate() {
+            regexes.extend(self.regex(&format!("{path}[{index}]"), pattern));
+        }
+        regexes
+    }
+
+    fn templates(&mut self, path: &str, texts: &[String], hosts: &Hosts) -> Vec<Template> {
+        let mut templates = Vec::new();
+        for (index, text) in texts.iter().enumerate() {
+            templates.push(self.template(&format!("{path}[{index}]"), text, hosts));
+        }
+        templates
     }
 
     fn with_exemptions(&mut self, path: &str, server: &Server, mut program: Program) -> Program {

@@ -22,7 +22,7 @@ pub(crate) struct Costs {
     service: Span,
     /// The processor time of the own instructions of clients, and of servers before they were ready.
     other_user_time: Span,
-    call_count: u64,
+    pub(crate) call_count: u64,
 }
 
 impl Costs {
@@ -38,10 +38,6 @@ impl Costs {
 
     pub(crate) fn add_other_user_time(&mut self, time: Span) {
         self.other_user_time = self.other_user_time + time;
-    }
-
-    pub(crate) const fn call_count(&self) -> u64 {
-        self.call_count
     }
 
     pub(crate) fn add_run_to(&self, sum: &mut ProcessorTime, usage: Usage) {

@@ -1,7 +1,7 @@
 //! What a run remembers of each node from one life to the next.
 
 use crate::kernel::Departure;
-use crate::kernel::files::{Files, Layout};
+use crate::kernel::files::Layout;
 use crate::kernel::shortfalls::Shortfalls;
 use crate::node::description::installation::Version;
 use crate::node::logs::lines::Line;
@@ -25,33 +25,33 @@ pub(crate) struct Nodes {
 
 pub(crate) struct NodeRecord {
     /// The program of the latest life.
-    version: Arc<Version>,
+    pub(crate) version: Arc<Version>,
     /// The number and the layout of the latest life.
     life: Life,
-    layout: Layout,
+    pub(crate) layout: Layout,
     /// `None` while the program waits for others.
-    first_start_at: Option<Span>,
-    has_been_ready: bool,
+    pub(crate) first_start_at: Option<Span>,
+    pub(super) has_been_ready: bool,
     /// The program has become ready in spite of these, so they do not explain why a later start fails.
-    harmless_shortfalls: Shortfalls,
+    pub(crate) harmless_shortfalls: Shortfalls,
     /// True while the faults wait for the node.
-    is_awaited: bool,
+    pub(crate) is_awaited: bool,
     paused_since: Option<Span>,
     /// True from the end of a pause to the next step of the node.
     has_resumed: bool,
     /// Until this time, pauses and rests may have delayed the lines of the node.
-    held_up_until: Span,
+    pub(crate) held_up_until: Span,
     /// The time at which the last of its pauses and rests ends.
-    stalled_until: Span,
+    pub(crate) stalled_until: Span,
     /// The sum of their lengths.
-    stalled_time: Span,
+    pub(crate) stalled_time: Span,
     /// True if a client has sent a packet or answered a request. An earlier exit cannot be the effect of a fault on its servers.
-    has_worked_as_client: bool,
+    pub(crate) has_worked_as_client: bool,
     /// The first departure of each variant.
-    departures: Vec<Departure>,
+    pub(crate) departures: Vec<Departure>,
     /// The lines that have not taken effect yet. If the files keep the whole step in which a crash has fallen, the lines of that
     /// step must count, too. The next life passes them on.
-    unseen_lines: VecDeque<Line>,
+    pub(crate) unseen_lines: VecDeque<Line>,
     printed_bytes: usize,
     line_count: usize,
 }
@@ -143,39 +143,12 @@ fn is_replaced(earlier: &Path, layout: &Layout) -> bool {
 }
 
 impl NodeRecord {
-    pub(crate) const fn version(&self) -> &Arc<Version> {
-        &self.version
-    }
-
-    /// Returns the layout of the latest life.
-    pub(crate) const fn layout(&self) -> &Layout {
-        &self.layout
-    }
-
     pub(crate) const fn next_life(&self) -> Life {
         Life(self.life.0 + 1)
     }
 
-    /// Keeps what the next life inherits from the files of one that ends.
-    pub(crate) fn keep_copies_of(&mut self, files: &Files) {
-        self.layout.copies = files.copies();
-    }
-
-    pub(crate) const fn first_start_at(&self) -> Option<Span> {
-        self.first_start_at
-    }
-
     pub(crate) fn on_start(&mut self, now: Span) {
         self.first_start_at.get_or_insert(now);
-    }
-
-    pub(crate) const fn is_awaited(&self) -> bool {
-        self.is_awaited
-    }
-
-    /// Lets the faults begin although the node is not ready.
-    pub(crate) const fn stop_awaiting(&mut self) {
-        self.is_awaited = false;
     }
 
     pub(crate) fn on_ready(&mut self, shortfalls: &Shortfalls) {
@@ -184,47 +157,15 @@ impl NodeRecord {
         self.harmless_shortfalls = shortfalls.clone();
     }
 
-    pub(super) const fn has_been_ready(&self) -> bool {
-        self.has_been_ready
-    }
-
     pub(crate) fn add_departure(&mut self, departure: Departure) {
         if self.departures.iter().all(|known| discriminant(known) != discriminant(&departure)) {
             self.departures.push(departure);
         }
     }
 
-    pub(crate) fn departures(&self) -> &[Departure] {
-        &self.departures
-    }
-
-    pub(crate) const fn harmless_shortfalls(&self) -> &Shortfalls {
-        &self.harmless_shortfalls
-    }
-
     /// Returns true once after each pause.
     pub(crate) fn take_end_of_pause(&mut self) -> bool {
         std::mem::take(&mut self.has_resumed)
-    }
-
-    pub(crate) const fn on_work_as_client(&mut self) {
-        self.has_worked_as_client = true;
-    }
-
-    pub(crate) const fn has_worked_as_client(&self) -> bool {
-        self.has_worked_as_client
-    }
-
-    pub(crate) fn add_unseen_line(&mut self, line: Line) {
-        self.unseen_lines.push_back(line);
-    }
-
-    pub(crate) const fn unseen_lines(&self) -> &VecDeque<Line> {
-        &self.unseen_lines
-    }
-
-    pub(crate) fn drop_unseen_lines_of(&mut self, life: Life) {
-        self.unseen_lines.retain(|line| line.life != life);
     }
 
     /// Counts output before it is split into lines. The error continues the name of the node.
@@ -247,19 +188,7 @@ impl NodeRecord {
         self.stalled_time = self.stalled_time + length;
     }
 
-    pub(crate) const fn stalled_until(&self) -> Span {
-        self.stalled_until
-    }
-
-    pub(crate) const fn stalled_time(&self) -> Span {
-        self.stalled_time
-    }
-
     pub(crate) const fn is_paused(&self) -> bool {
         self.paused_since.is_some()
-    }
-
-    pub(crate) const fn held_up_until(&self) -> Span {
-        self.held_up_until
     }
 }

@@ -35,10 +35,10 @@ pub(crate) struct Recovery {
     awaited: BTreeMap<NodeId, Awaited>,
     latest_exits: BTreeMap<NodeId, Exit>,
     /// The first fatal signal that has ended the program of each node.
-    fatal_endings: BTreeMap<NodeId, Ending>,
-    exit_count: u64,
+    pub(crate) fatal_endings: BTreeMap<NodeId, Ending>,
+    pub(crate) exit_count: u64,
     /// The number of processes that a fault of an instruction or `abort` has ended.
-    crash_count: u64,
+    pub(crate) crash_count: u64,
 }
 
 /// An end of a program that no fault has asked for.
@@ -117,22 +117,6 @@ impl Recovery {
 
     pub(crate) fn latest_exit(&self, node: NodeId) -> Option<Exit> {
         self.latest_exits.get(&node).copied()
-    }
-
-    pub(crate) const fn fatal_endings(&self) -> &BTreeMap<NodeId, Ending> {
-        &self.fatal_endings
-    }
-
-    pub(crate) const fn add_crashes(&mut self, count: u64) {
-        self.crash_count += count;
-    }
-
-    pub(crate) const fn exit_count(&self) -> u64 {
-        self.exit_count
-    }
-
-    pub(crate) const fn crash_count(&self) -> u64 {
-        self.crash_count
     }
 
     pub(crate) fn has_lost_data(&self, node: NodeId) -> bool {

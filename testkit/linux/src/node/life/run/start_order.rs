@@ -1,7 +1,6 @@
 //! Decides when each node starts its program for the first time, and when it leaves its cluster.
 
 use super::Run;
-use super::nodes::NodeRecord;
 use crate::node::description::installation::{Installation, Version};
 use crate::node::logs::{host_of, kind_of};
 use interregnum_core::{NodeId, NodeSet, Span};
@@ -57,7 +56,7 @@ impl Run {
 
     /// Begins the first command once all awaited nodes are ready. Returns true if the faults begin now.
     pub(crate) fn follow_start(&mut self) -> bool {
-        let is_ready = self.nodes.iter().all(|(_, record)| !record.is_awaited())
+        let is_ready = self.nodes.iter().all(|(_, record)| !record.is_awaited)
             && self.agenda.follow_start(self.nodes.first_seed())
             && self.follow_settling();
         if is_ready {
@@ -89,14 +88,14 @@ impl Run {
     }
 
     pub(crate) fn may_start(&self, hosts: &Hosts, now: Span) -> bool {
-        if self.nodes.get(hosts.own).is_some_and(|record| record.first_start_at().is_some()) {
+        if self.nodes.get(hosts.own).is_some_and(|record| record.first_start_at.is_some()) {
             return true;
         }
         let program = &self.order.first_versions[&hosts.own].program;
         // Nodes without programs are ready from the start.
         let has_been_ready = |node| {
             !self.order.first_versions.contains_key(&node)
-                || self.nodes.get(node).is_some_and(NodeRecord::has_been_ready)
+                || self.nodes.get(node).is_some_and(|record| record.has_been_ready)
         };
         let is_done = |name: &String| match nodes_of(name, hosts) {
             Some(nodes) => nodes.iter().all(has_been_ready),
@@ -107,9 +106,9 @@ impl Run {
     }
 
     pub(crate) fn report_unused_programs(&self, report: &mut Report) {
-        for (node, record) in self.nodes.iter().filter(|(_, it)| it.first_start_at().is_none()) {
+        for (node, record) in self.nodes.iter().filter(|(_, it)| it.first_start_at.is_none()) {
             let host = host_of(node);
-            let awaited = &record.version().program.awaited;
+            let awaited = &record.version.program.awaited;
             if awaited.is_empty() {
                 report.untested(format!(
                     "{host} never started, because the run ended before its `starts_after`"
@@ -126,7 +125,7 @@ impl Run {
         let mut upgraded_kinds = BTreeMap::<String, bool>::new();
         for (node, record) in self.nodes.iter() {
             if self.order.with_upgrade.contains(node) {
-                *upgraded_kinds.entry(kind_of(node)).or_default() |= record.version().is_upgrade();
+                *upgraded_kinds.entry(kind_of(node)).or_default() |= record.version.is_upgrade();
             }
         }
         for (kind, _) in upgraded_kinds.into_iter().filter(|(_, is_upgraded)| !is_upgraded) {
