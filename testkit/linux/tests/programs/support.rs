@@ -102,9 +102,13 @@ pub(crate) fn failure_of(name: &str) -> String {
     panic_of(|| alone(probe(name)).assert_holds(0..1))
 }
 
+pub(crate) fn without_faults(program: Program) -> Simulation<Process> {
+    Process::nodes(1, program).random_faults([])
+}
+
 /// Returns a test without faults, in which one program must exit with 0.
 pub(crate) fn alone(program: Program) -> Simulation<Process> {
-    Process::nodes(1, program.may_finish()).random_faults([]).eventually(
+    without_faults(program.may_finish()).eventually(
         "the program finishes",
         Span::secs(3600),
         |cluster| cluster.all(Process::has_finished),
@@ -118,15 +122,14 @@ pub(crate) fn panic_of<T>(test: impl FnOnce() -> T) -> String {
     *panic.downcast().expect("the panic has a formatted message")
 }
 
-pub(crate) fn scenario_of<M: Machine>(test: Simulation<M>) -> (Scenario, Simulation<M>) {
-    let seen = interregnum_sim::system::erased::DynSystem::description(&test).assumptions.cloned();
-    (seen.unwrap(), test)
+pub(crate) fn scenario_of<M: Machine>(test: &Simulation<M>) -> Scenario {
+    interregnum_sim::system::erased::DynSystem::description(test).assumptions.cloned().unwrap()
 }
 
 pub(crate) fn prepared<M: Machine>(
     test: Simulation<M>,
 ) -> impl Deref<Target = dyn PreparedScenario> {
-    let (scenario, test) = scenario_of(test);
+    let scenario = scenario_of(&test);
     register(test).prepare(&scenario).unwrap()
 }
 

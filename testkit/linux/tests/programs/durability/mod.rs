@@ -11,7 +11,6 @@ mod writes;
 
 use crate::support::*;
 use interregnum_linux::prelude::*;
-use interregnum_sim::scenario::{SeamSide, SeamTrigger};
 use std::collections::BTreeSet;
 
 /// Both levels, as changes of a program.
@@ -40,18 +39,6 @@ fn total_loss() -> Fault {
 
 fn crash() -> Fault {
     during(Fault::crash(Target::All), 1000, 10)
-}
-
-/// Lets a fault wait from its time on, until the node is about to pass a seam.
-fn before_seam(mut fault: Fault, seam: &str) -> Fault {
-    fault.when = Some(SeamTrigger {
-        seam: seam.to_owned(),
-        side: SeamSide::Before,
-        nth: 1,
-        within: None,
-        reached_by: None,
-    });
-    fault
 }
 
 /// Returns the lines of all lives, with `; ` between them.

@@ -138,14 +138,14 @@ fn a_rename_can_survive_without_its_data() {
 #[test]
 fn the_power_can_fail_during_a_sync() {
     let program = changing("sleep 2000; write b; fsync; say synced");
-    assert_outputs(&program, &[before_seam(power_failure(), "sync")], &["f=aaaa", "f=baaa"]);
+    assert_outputs(&program, &[power_failure().before("sync")], &["f=aaaa", "f=baaa"]);
 }
 
 /// The program has printed its line by then, and `msync` has turned the change into a record that the crash drops.
 #[test]
 fn a_crash_within_a_step_keeps_changes_through_a_mapping() {
     let program = changing("sleep 2000; store 0 b; say stored; msync MS_SYNC; say synced");
-    assert_eq!(printed(&program, &[before_seam(crash(), "write")]), "stored; f=baaa");
+    assert_eq!(printed(&program, &[crash().before("write")]), "stored; f=baaa");
 }
 
 #[test]
@@ -177,9 +177,7 @@ fn only_linux_writes_old_changes_back() {
 #[test]
 fn a_crash_tears_no_page_of_a_truncated_file() {
     let program = changing("truncate 2; sync; sleep 2000; pwrite 0 bbbb");
-    let mut fault = before_seam(crash(), "write");
-    fault.when.as_mut().unwrap().side = SeamSide::After;
-    assert_eq!(printed(&program, &[fault]), "f=bbbb");
+    assert_eq!(printed(&program, &[crash().after("write")]), "f=bbbb");
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 
 fn server(script: &str) -> Program {
     let script = format!("echo ready; sleep 1; {script}; exec sleep 1000");
-    Program::new("sh").args(["-c", &script]).ready_when_prints("ready")
+    shell(&script).ready_when_prints("ready")
 }
 
 #[test]
@@ -25,7 +25,7 @@ fn a_prepared_file_reaches_the_server_and_a_forbidden_line_fails() {
     let test = |word: &str| {
         let preparation = ["sh", "-c", &format!("echo {word} >state")];
         let program = server("cat state").prepared_by(preparation).never_prints("corrupt");
-        Process::nodes(1, program).random_faults([])
+        without_faults(program)
     };
     test("sound").assert_holds(0..1);
     failure(test("corrupt"), &["prints `corrupt`"]);

@@ -115,16 +115,15 @@ fn a_file_that_is_no_program_is_refused() {
 
 #[test]
 fn a_planted_bug_whose_program_does_not_start_is_not_caught() {
-    let shell = |script| Program::new("sh").args(["-c", script]).ready_when_prints("serves");
-    let mistyped = shell("echo unknown flag; exit 2");
-    let program = shell("echo serves; sleep 1000").planted_bug("mistyped", mistyped);
+    let server = |script| shell(script).ready_when_prints("serves");
+    let mistyped = server("echo unknown flag; exit 2");
+    let program = server("echo serves; sleep 1000").planted_bug("mistyped", mistyped);
     let parts = ["mistyped`, a program never becomes ready", "status 2", "n0 | unknown flag"];
-    failure(Process::nodes(1, program).random_faults([]), &parts);
+    failure(without_faults(program), &parts);
 
     let without_ready_line = |faulty| {
-        let shell = |script| Program::new("sh").args(["-c", script]);
         let program = shell("sleep 1000").planted_bug("exits", shell(faulty));
-        Process::nodes(1, program).random_faults([]).lasting(Span::secs(9))
+        without_faults(program).lasting(Span::secs(9))
     };
     failure(without_ready_line("exit 2"), &["exits`, a program ends at its start", "status 2"]);
     without_ready_line("sleep 5; exit 2").assert_holds(0..1);

@@ -99,8 +99,8 @@ fn neither_logs_nor_calls_nor_the_working_folder_change_a_run() {
 
 #[test]
 fn the_log_has_the_lines_that_a_crash_or_the_end_of_the_run_cuts_off() {
-    let shell = Program::new("sh").args(["-c", "printf 'whole\\nha'; printf lf; sleep 1000"]);
-    let test = Process::nodes(1, shell).faults([during(Fault::crash(0.into()), 1000, 100)]);
+    let program = shell("printf 'whole\\nha'; printf lf; sleep 1000");
+    let test = Process::nodes(1, program).faults([during(Fault::crash(0.into()), 1000, 100)]);
     let folder = tempfile::tempdir().unwrap();
     prepared(test).trace(0, &mut Looker(folder.path().to_owned()));
     let log = read(folder.path().join("node-0/log.txt"));
@@ -112,9 +112,9 @@ fn the_log_has_the_lines_that_a_crash_or_the_end_of_the_run_cuts_off() {
 #[test]
 fn a_child_with_a_fatal_signal_is_in_the_log_and_the_steps_but_is_no_printed_line() {
     let script = "exec 2> /dev/null; sh -c 'kill -SEGV $$'; echo goes on; sleep 1000";
-    let test = Process::nodes(1, Program::new("sh").args(["-c", script]))
-        .random_faults([])
-        .line_invariant("nothing is printed", (), |(), line| line.text() != "goes on");
+    let test =
+        without_faults(shell(script))
+            .line_invariant("nothing is printed", (), |(), line| line.text() != "goes on");
     let note = "sh` to SIGSEGV";
     let message = failure(test, &["nothing is printed", note]);
     assert!(!message.contains("prints `loses"), "{message}");

@@ -3,11 +3,7 @@
 use super::*;
 use interregnum_sim::campaign::reduction::{Reduction, faults_and_events};
 use interregnum_sim::run::monitor::NoMonitor;
-use interregnum_sim::scenario::{SeamSide, SeamTrigger, to_formatted_json};
-
-fn shell(script: &str) -> Program {
-    Program::new("sh").args(["-c", script])
-}
+use interregnum_sim::scenario::to_formatted_json;
 
 fn without_line(program: Program, text: &'static str) -> Simulation<Process> {
     Process::nodes(1, program)
@@ -31,14 +27,7 @@ fn steps_show_operations_on_files_instead_of_sectors() {
 #[test]
 fn a_crash_before_a_write_keeps_that_write_out_of_the_steps() {
     let script = "if [ -e first ]; then echo again; fi; echo 1 > first; sleep 1; echo 2 >> first; mv first second; sleep 100";
-    let mut crash = Fault::crash(Target::All).lasting(Span::millis(1));
-    crash.when = Some(SeamTrigger {
-        reached_by: None,
-        seam: "rename".to_owned(),
-        side: SeamSide::Before,
-        nth: 1,
-        within: None,
-    });
+    let crash = Fault::crash(Target::All).before("rename").lasting(Span::millis(1));
     let message = failure(
         without_line(shell(script), "again").faults([crash]),
         &[r#"writes "2\n" to `first`"#, "crashes"],
@@ -48,7 +37,7 @@ fn a_crash_before_a_write_keeps_that_write_out_of_the_steps() {
 
 #[test]
 fn a_deadlock_names_each_thread_its_function_and_the_holder() {
-    let test = Process::nodes(1, probe("node_deadlocks")).random_faults([]);
+    let test = without_faults(probe("node_deadlocks"));
     let test =
         test.eventually("it ends", Span::secs(5), |cluster| cluster.all(Process::has_finished));
     let parts = [
@@ -65,7 +54,7 @@ fn a_deadlock_names_each_thread_its_function_and_the_holder() {
 fn a_cycle_of_mutexes_fails_the_run_unless_a_wait_has_a_timeout() {
     let test = |variant| {
         let program = probe("node_takes_two_mutexes").arg(variant).may_finish();
-        let test = Process::nodes(1, program).random_faults([]);
+        let test = without_faults(program);
         test.eventually("it ends", Span::secs(5), |cluster| cluster.all(Process::has_finished))
     };
     failure(

@@ -58,8 +58,8 @@ fn a_program_that_obeys_sigterm_stays_down_until_the_fault_ends() {
 fn a_script_can_clean_up_after_sigterm() {
     let script =
         "trap 'echo stops; sleep 2; echo has stopped; exit 1' TERM; echo starts; sleep 1000 & wait";
-    let shell = Program::new("sh").args(["-c", script]);
-    let lines = timeline(shell, [during(Fault::sigterm(0.into()), 1000, 100)]);
+    let program = shell(script);
+    let lines = timeline(program, [during(Fault::sigterm(0.into()), 1000, 100)]);
     assert_eq!(lines, ["1 0 starts", "1 10 stops", "1 30 has stopped", "2 30 starts"]);
 }
 
@@ -72,8 +72,8 @@ fn a_program_that_ignores_sigterm_is_killed_after_ten_seconds() {
 
 #[test]
 fn a_fatal_signal_during_a_stop_still_fails_the_run() {
-    let shell = Program::new("sh").args(["-c", "trap 'kill -SEGV $$' TERM; sleep 1000 & wait"]);
-    let test = Process::nodes(1, shell).faults([during(Fault::sigterm(0.into()), 1000, 100)]);
+    let program = shell("trap 'kill -SEGV $$' TERM; sleep 1000 & wait");
+    let test = Process::nodes(1, program).faults([during(Fault::sigterm(0.into()), 1000, 100)]);
     assert_eq!(prepared(test).run(0).violation.unwrap().what, "n0 (node-0) is killed by SIGSEGV");
 }
 
@@ -81,11 +81,8 @@ fn a_fatal_signal_during_a_stop_still_fails_the_run() {
 fn only_some_statuses_obey_sigterm() {
     for (status, obeys) in [(0, true), (143, true), (2, false), (101, false), (139, false)] {
         let script = format!("trap 'exit {status}' TERM; sleep 1000 & wait");
-        let test = Process::nodes(1, Program::new("sh").args(["-c", &script])).faults([during(
-            Fault::sigterm(0.into()),
-            1000,
-            100,
-        )]);
+        let test =
+            Process::nodes(1, shell(&script)).faults([during(Fault::sigterm(0.into()), 1000, 100)]);
         assert_eq!(prepared(test).run(0).violation.is_none(), obeys, "{status}");
     }
 }
@@ -111,14 +108,13 @@ fn a_stop_that_a_pause_holds_up_until_the_calm_phase_gets_a_note() {
 
 #[test]
 fn a_line_without_an_end_is_kept_at_the_sigkill() {
-    let shell = Program::new("sh").args(["-c", "trap '' TERM; printf half; sleep 1000"]);
-    let lines = timeline(shell, [during(Fault::sigterm(0.into()), 1000, 11_000)]);
+    let program = shell("trap '' TERM; printf half; sleep 1000");
+    let lines = timeline(program, [during(Fault::sigterm(0.into()), 1000, 11_000)]);
     assert_eq!(lines, ["1 110 half"]);
 }
 
 #[test]
 fn a_later_program_finds_the_first_files_of_all_earlier_ones() {
-    let shell = |script| Program::new("sh").args(["-c", script]);
     let first = shell("rm c; sleep 1000").file("a", "1").file("b", "1").file("c", "1");
     let second = shell("sleep 1000").file("b", "2").file("d", "2");
     let third = shell("echo * $(cat *); sleep 1000");
@@ -129,15 +125,15 @@ fn a_later_program_finds_the_first_files_of_all_earlier_ones() {
 
 #[test]
 fn a_restart_that_a_program_has_asked_for_does_not_hit_a_later_life() {
-    let shell = Program::new("sh").args(["-c", "echo starts; [ -e was ] && sleep 1000; : > was"]);
-    let lines = timeline(shell.restarted(), [during(Fault::crash(0.into()), 200, 200)]);
+    let program = shell("echo starts; [ -e was ] && sleep 1000; : > was");
+    let lines = timeline(program.restarted(), [during(Fault::crash(0.into()), 200, 200)]);
     assert_eq!(lines, ["1 0 starts", "2 4 starts"]);
 }
 
 #[test]
 fn a_later_life_can_run_another_program_on_the_same_disk() {
     let old = ticking().env("VERSION", "old");
-    let script = Program::new("sh").args(["-c", "printf 'new;' >> lives; sleep 1000"]);
+    let script = shell("printf 'new;' >> lives; sleep 1000");
     let program = old.clone().upgraded_in_life(2, script).upgraded_in_life(3, old);
     let faults = [500, 1500].map(|at| during(Fault::sigterm(0.into()), at, 100));
     assert_eq!(timeline(program, faults)[..2], ["1 20 ready old;", "3 56 ready old;new;old;"]);

@@ -10,10 +10,6 @@ fn ending(way: &str) -> Program {
     probe("node_ends").arg(way)
 }
 
-fn without_faults(program: Program) -> Simulation<Process> {
-    Process::nodes(1, program).random_faults([])
-}
-
 #[test]
 fn an_exit_or_a_fatal_signal_fails_the_runs_the_last_lines() {
     let parts = [
@@ -119,6 +115,5 @@ fn the_fingerprint_covers_printed_lines_and_calls_without_any_output() {
     let echo = |text| Program::new("echo").arg(text);
     assert_eq!(fingerprint(echo("a")), fingerprint(echo("a")));
     assert_ne!(fingerprint(echo("a")), fingerprint(echo("b")));
-    let shell = |script| Program::new("sh").args(["-c", script]);
     assert_ne!(fingerprint(shell("cd /usr")), fingerprint(shell("umask 1")));
 }

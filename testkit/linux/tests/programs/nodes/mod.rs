@@ -20,3 +20,7 @@ use interregnum_linux::prelude::*;
 fn ticking() -> Program {
     probe("node_ticks").ready_when_prints("^ready")
 }
+
+fn shell(script: &str) -> Program {
+    Program::new("sh").args(["-c", script])
+}

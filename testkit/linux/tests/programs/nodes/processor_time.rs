@@ -8,7 +8,8 @@ const CALLS: &str = "i=0; while [ $i -lt 20000 ]; do i=$((i + 1)); [ ! -e absent
 
 fn processor_time(script: String) -> ProcessorTime {
     let program = Program::new("sh").arg("-c").raw_arg(script).ready_when_prints("ready");
-    let (scenario, test) = scenario_of(Process::nodes(1, program.may_finish()).random_faults([]));
+    let test = without_faults(program.may_finish());
+    let scenario = scenario_of(&test);
     let system = register(test);
     let outcome = system.prepare(&scenario).unwrap().run(0);
     assert_eq!(outcome.violation.map(|violation| violation.what), None);

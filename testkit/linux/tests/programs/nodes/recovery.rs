@@ -17,8 +17,8 @@ const SERVER: &str = r#"
     echo ready
     exec sleep 1000"#;
 
-fn shell(script: &str) -> Program {
-    Program::new("sh").args(["-c", script, "sh"]).ready_when_prints("^ready")
+fn server() -> Program {
+    Program::new("sh").args(["-c", SERVER, "sh"]).ready_when_prints("^ready")
 }
 
 fn steps(steps: &str) -> Program {
@@ -46,7 +46,7 @@ fn assert_excused(outcome: &Outcome, reason: &str) {
 }
 
 fn assert_sound_server_passes(seeds: Range<u64>) {
-    let server = shell(SERVER).arg("sync").restarted();
+    let server = server().arg("sync").restarted();
     Process::nodes(2, server)
         .random_faults([ChaosKind::Crash, ChaosKind::PowerLoss])
         .lasting(Span::secs(12))
@@ -56,7 +56,7 @@ fn assert_sound_server_passes(seeds: Range<u64>) {
 #[test]
 fn a_server_that_can_never_start_again_fails_and_its_sound_twin_passes() {
     let power_loss = || during(Fault::power_loss(0.into()), 500, 100).losing(["id*"]);
-    let server = shell(SERVER).restarted();
+    let server = server().restarted();
     let outcome = outcome_of(server.clone(), [power_loss()]);
     assert!(outcome.counts["program_exits"] > 60, "{:?}", outcome.counts);
     let parts = ["never stays ready", "exits with status 1", "| the id is invalid"];

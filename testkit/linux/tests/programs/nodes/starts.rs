@@ -3,14 +3,6 @@
 use super::*;
 use std::process::Command;
 
-fn shell(script: &str) -> Program {
-    Program::new("/bin/sh").arg("-c").raw_arg(script)
-}
-
-fn without_faults(program: Program) -> Simulation<Process> {
-    Process::nodes(1, program).random_faults([])
-}
-
 #[test]
 fn a_slow_start_needs_a_higher_limit() {
     let slow = shell("echo starts; sleep 70; echo ready; sleep 1000").ready_when_prints("^ready");
