@@ -118,7 +118,8 @@ impl<M: Machine> Simulation<Mixed<M>> {
         M::Message: Contains<K::Message>,
     {
         let name = kind.name;
-        self.assert_unused_target_word(name);
+        let is_taken = self.all_target_words().any(|word| word == name);
+        assert!(!is_taken, "two kinds or roles have the name `{name}`");
         assert!(!kind.nodes.is_empty(), "the kind `{name}` needs at least one node");
         self.added_kinds.push(kind);
         self.number_kinds();

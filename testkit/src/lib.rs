@@ -139,7 +139,7 @@ pub use frontend::{Conventions, Frontend, RustTest, SetupOf};
 pub use interregnum_sim::cluster::Sent;
 pub use interregnum_sim::system::script::{BegunFault, Hold};
 #[doc(hidden)]
-pub use programs::{ENDS_AT_START, MAX_REDUCTION_RUNS, ProgramSupport};
+pub use programs::{ENDS_AT_START, ProgramSupport};
 pub use resolution::DEFAULT_FAULT_KINDS;
 pub use script::{Awaited, ScriptResult, ScriptedRun};
 pub use settings::SettingValue;

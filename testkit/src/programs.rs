@@ -11,7 +11,6 @@ use interregnum_sim::cluster::event::{Event, EventKind, EventKinds};
 use interregnum_sim::cluster::{NodeCommand, OperatingSystem, RealPrograms};
 use interregnum_sim::scenario::ChaosKind;
 use interregnum_sim::system::erased::erase_operating_system;
-use interregnum_sim::system::profile::Profile;
 use serde_json::{Map, Value};
 use std::fmt::Debug;
 use std::ops::Range;
@@ -19,8 +18,6 @@ use std::sync::Arc;
 
 /// This time suits servers whose timeouts are about a second.
 const CHAOS_TIME: Span = Span::secs(20);
-/// The most runs of a reduction with real programs, if each has 100,000 system calls. Shorter runs count for less.
-pub const MAX_REDUCTION_RUNS: u32 = Profile::PROGRAMS.reduction.max_runs;
 /// The probe of a program with a planted bug that ends so soon that it may never have worked.
 #[doc(hidden)]
 pub const ENDS_AT_START: &str = "ends-at-start";

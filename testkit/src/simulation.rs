@@ -431,12 +431,6 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
         self
     }
 
-    #[track_caller]
-    pub(crate) fn assert_unused_target_word(&self, name: &str) {
-        let is_taken = self.all_target_words().any(|word| word == name);
-        assert!(!is_taken, "two kinds or roles have the name `{name}`");
-    }
-
     /// Names the bugs that the machine has behind `Context::has_bug`. The test requires that each one is caught.
     ///
     /// # Examples

@@ -15,13 +15,9 @@ pub(super) struct Edit {
     after: Value,
 }
 
-pub(super) fn to_json(scenario: &Scenario) -> Value {
-    json!(scenario)
-}
-
 /// Returns the JSON of a scenario with `workload.members` written out, so that its defaults are no changes.
 fn to_comparable_json(scenario: &Scenario) -> Value {
-    let mut json = to_json(scenario);
+    let mut json = json!(scenario);
     if !scenario.workload.contains_key(Members::FIELD) {
         json["workload"][Members::FIELD] = json!(Members::default());
     }

@@ -265,7 +265,7 @@ impl Requests {
         if self.edits.is_empty() {
             return;
         }
-        let mut json = edit::to_json(&draft.scenario);
+        let mut json = serde_json::json!(draft.scenario);
         // `random_faults([])` has removed the other fields of `chaos`. That contradiction is found afterwards.
         if json["chaos"].is_null() && self.edits.iter().any(Edit::is_inside_chaos) {
             json["chaos"] = serde_json::json!(default_chaos(self.chaos_time()));

@@ -3,7 +3,7 @@
 use crate::checks::{Conduct, LIMITS, RUNS, STEPS};
 use crate::module::Module;
 use crate::node::{Config, Node};
-use crate::os::{Launch, Record};
+use crate::os::Launch;
 use interregnum_sim::cluster::ProgramOutputs;
 use interregnum_sim::files::Level;
 use interregnum_sim::prelude::*;

@@ -21,7 +21,7 @@ mod load;
 mod protocol;
 mod transactions;
 
-pub use checks::{ALL_PROPERTIES, PROPERTIES, PROTOCOL, SERVED, checks, checks_never_naming};
+pub use checks::{ALL_PROPERTIES, PROTOCOL, SERVED, checks, checks_never_naming};
 pub use clients::Clients;
 pub use history::History;
 pub use load::{Callers, Kind, Load};

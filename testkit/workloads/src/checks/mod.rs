@@ -48,9 +48,6 @@ pub const ALL_PROPERTIES: &[Property] = &[
     transactions::DURABLE,
 ];
 
-/// The properties of all workloads but `txn-list-append`.
-pub const PROPERTIES: [Property; 11] = *ALL_PROPERTIES.first_chunk().expect("there are more");
-
 /// Returns the checks of a workload. The calm phase must last [`Load::calm_bound`].
 #[must_use]
 pub fn checks<M: Machine<Call = Request, Reply = Reply>>(

@@ -31,17 +31,11 @@ fn scenario(workload: &str, fields: &Value) -> Scenario {
 
 /// Runs so many seeds with each kind of callers.
 fn run(variant: Variant, scenario: &Scenario, seed_count: u64) -> Vec<Outcome> {
-    let mut outcomes = Vec::new();
-    for is_local in [false, true] {
-        let prepared = register(Toy { variant, is_local }).prepare(scenario).unwrap();
-        outcomes.extend((0..seed_count).map(|seed| prepared.run(seed)));
-    }
-    outcomes
+    [false, true].map(|is_local| run_toy(Toy { variant, is_local }, scenario, seed_count)).concat()
 }
 
-/// Runs so many seeds, in which each request goes to a random node.
-fn run_as_module(variant: Variant, scenario: &Scenario, seed_count: u64) -> Vec<Outcome> {
-    let prepared = register(Toy { variant, is_local: false }).prepare(scenario).unwrap();
+fn run_toy(toy: Toy, scenario: &Scenario, seed_count: u64) -> Vec<Outcome> {
+    let prepared = register(toy).prepare(scenario).unwrap();
     (0..seed_count).map(|seed| prepared.run(seed)).collect()
 }
 

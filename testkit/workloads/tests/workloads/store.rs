@@ -2,7 +2,7 @@
 
 use interregnum_sim::prelude::*;
 use interregnum_workloads::{
-    Callers, Clients, Load, PROPERTIES, Reply, Request, SERVED, Text, checks,
+    ALL_PROPERTIES, Callers, Clients, Load, Reply, Request, SERVED, Text, checks,
 };
 use std::collections::BTreeMap;
 
@@ -370,7 +370,7 @@ impl System for Toy {
     }
 
     fn properties(&self) -> Vec<Property> {
-        PROPERTIES.into()
+        ALL_PROPERTIES.into()
     }
 
     fn deploy(&self, _: &Setup<'_, Self>) -> Result<Deployment<Node>, Vec<Mistake>> {

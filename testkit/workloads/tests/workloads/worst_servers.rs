@@ -1,7 +1,7 @@
 //! Stores that do as little as they can, or are wrong for only one node, client or key. None may pass in silence.
 
-use crate::store::Variant;
-use crate::{assert_failed, faults, run, run_as_module, scenario};
+use crate::store::{Toy, Variant};
+use crate::{assert_failed, faults, run, run_toy, scenario};
 use interregnum_sim::outcome::verdict::{Verdict, judge};
 use interregnum_sim::scenario::Scenario;
 use serde_json::json;
@@ -121,13 +121,14 @@ fn a_reply_after_the_timeout_is_judged() {
 #[test]
 fn no_write_hides_a_key_that_one_node_has_lost() {
     let scenario = scenario("lin-kv", &json!({ "workload": { "name": "lin-kv", "keys": 20 } }));
-    assert_failed(&run_as_module(Variant::LosesOneKeyForOneNode, &scenario, 10), "W8", "NoKey");
+    let toy = Toy { variant: Variant::LosesOneKeyForOneNode, is_local: false };
+    assert_failed(&run_toy(toy, &scenario, 10), "W8", "NoKey");
 }
 
 #[test]
 fn the_stale_read_of_a_deposed_leader_is_no_loss() {
     let scenario = without_faults("set");
-    for outcome in run_as_module(Variant::StepsDown, &scenario, 3) {
+    for outcome in run_toy(Toy { variant: Variant::StepsDown, is_local: false }, &scenario, 3) {
         assert_eq!(judge(&scenario, &outcome).verdict, Verdict::Passed, "{:?}", outcome.caveats);
     }
 }
