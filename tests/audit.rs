@@ -1,6 +1,6 @@
 //! Runs `interregnum audit` on built-in systems: its JSON document, its exit codes, and the scenarios that it stores.
 
-use crate::fixtures::{Folder, failing, interregnum, json_of};
+use crate::fixtures::{Folder, expect_exit, failing, interregnum, json_of};
 use interregnum::Exit;
 use serde_json::Value;
 use std::fs;
@@ -15,9 +15,7 @@ fn run_line(line: &str) -> (Exit, String, String) {
 }
 
 fn run_for_json(args: &[&str]) -> Value {
-    let (exit, text, stderr) = interregnum(args);
-    assert_eq!(exit, Exit::Passed, "{text}{stderr}");
-    json_of(&text)
+    json_of(&expect_exit(args, Exit::Passed).0)
 }
 
 #[test]
@@ -48,15 +46,13 @@ fn the_json_document_names_the_property_that_caught_a_bug() {
 #[test]
 #[ignore = "needs several seconds (.ci/run)"]
 fn every_planted_bug_has_a_command_line_that_reproduces_it() {
-    let (exit, text, _) = interregnum(&["audit", "--mutant", ID]);
-    assert_eq!(exit, Exit::Passed, "{text}");
+    let (text, _) = expect_exit(&["audit", "--mutant", ID], Exit::Passed);
     let line = text.lines().find(|line| line.starts_with("interregnum replay ")).unwrap();
     let (exit, trace, stderr) = run_line(&format!("{line} --quiet"));
     assert_eq!((exit, stderr.as_str()), (Exit::Passed, ""), "{trace}");
     assert!(trace.contains("A2"), "{trace}");
     let sound = ["replay", "paxos/host-drops-facts", "--seed", "0", "--sound", "--quiet"];
-    let (exit, sound, _) = interregnum(&sound);
-    assert_eq!(exit, Exit::Passed, "{sound}");
+    let (sound, _) = expect_exit(&sound, Exit::Passed);
     assert!(!sound.contains("planted bug"), "{sound}");
 }
 
@@ -65,32 +61,10 @@ fn every_planted_bug_has_a_command_line_that_reproduces_it() {
 fn a_surviving_bug_is_printed_before_the_next_one_is_tried() {
     let uncaught = "paxos/ballots-tie";
     let args = ["audit", "--mutant", uncaught, "--mutant", ID, "--seeds", "1"];
-    let (exit, text, stderr) = interregnum(&args);
-    assert_eq!(exit, Exit::Failed, "{text}");
+    let (text, stderr) = expect_exit(&args, Exit::Failed);
     let [failure, replay] = stderr.lines().collect::<Vec<_>>()[..] else { panic!("{stderr}") };
     assert_eq!(failure, format!("✘ failed  {uncaught}: not caught"));
     assert!(text.contains(replay), "{replay}");
-}
-
-#[test]
-fn an_unknown_name_gets_a_suggestion() {
-    for (args, near) in [
-        (["audit", "--mutant", "paxos/ignores-reported-valu"].as_slice(), ID),
-        (&["audit", "paxs"], "paxos"),
-        (&["audit", "--mutant", "xyz"], "such as "),
-    ] {
-        let (exit, text, stderr) = interregnum(args);
-        assert_eq!((exit, text.as_str()), (Exit::Usage, ""), "{args:?}");
-        assert!(stderr.contains("unknown") && stderr.contains(near), "{stderr}");
-    }
-}
-
-#[test]
-fn an_audit_that_tries_nothing_does_not_pass() {
-    let (exit, text, _) = interregnum(&["audit", "--mutant", "paxos/host-drops-notices"]);
-    assert_eq!(exit, Exit::Nothing);
-    assert!(text.contains("does not apply"), "{text}");
-    assert_eq!(interregnum(&["audit", "--mutant", ID, "--seeds", "0"]).0, Exit::Nothing);
 }
 
 /// Returns the only file in the folder of reduced scenarios.
@@ -144,13 +118,12 @@ fn a_slot_that_is_applied_before_it_is_chosen_is_a_violation() {
 #[ignore = "needs several seconds (.ci/run)"]
 fn a_failed_run_is_stored_as_a_reduced_scenario() {
     let folder = Folder::new();
-    let file = folder.join("storm.json");
     let scenario = format!(
         r#"{{ "version": 1, "title": "A storm", "system": "paxos", "mutant": "{ID}",
              "cluster": {{ "nodes": 3 }}, "chaos": {{ "for": "20s" }} }}"#
     );
-    fs::write(&file, scenario).unwrap();
-    let file = file.display().to_string();
+    folder.write("storm.json", scenario);
+    let file = folder.arg("storm.json");
     let out = folder.join("out");
     let args = [
         "run",
@@ -162,8 +135,7 @@ fn a_failed_run_is_stored_as_a_reduced_scenario() {
         "--quiet",
         "--reduction=5%",
     ];
-    let (exit, text, notes) = interregnum(&args);
-    assert_eq!(exit, Exit::Failed, "{text}");
+    let (_, notes) = expect_exit(&args, Exit::Failed);
     let stored = reduced_scenario(&out).display().to_string();
     let is_note = |line: &str| line.starts_with(&stored) && line.contains(": reduced to ");
     assert!(notes.lines().any(is_note), "{notes}");
@@ -194,8 +166,7 @@ fn failures_of_scenarios_with_equal_file_names_are_stored_separately() {
             &folder.arg("out"),
             "--reduction=5%",
         ];
-        let (exit, text, _) = interregnum(&args);
-        assert_eq!(exit, Exit::Failed, "{text}");
+        expect_exit(&args, Exit::Failed);
         let files = fs::read_dir(folder.join("out/regressions")).unwrap();
         assert_eq!(files.count(), 2, "the same failure is stored once");
     }

@@ -161,13 +161,8 @@ fn no_sequence_that_keeps_the_folder_of_a_finding_ends_green() {
     assert_eq!(found.0, Some(1), "{found:?}");
     let new_user = || {
         let folder = Folder::new();
-        assert!(
-            Command::new("cp")
-                .args(["-a", &first.arg("."), &folder.arg("")])
-                .status()
-                .unwrap()
-                .success()
-        );
+        let copy = Command::new("cp").args(["-a", &first.arg("."), &folder.arg("")]).status();
+        assert!(copy.unwrap().success());
         User { folder, scenario: "s.json".to_owned(), out: "o".to_owned() }
     };
     let plain = Options { resumes: false, is_shard: false, night: None };

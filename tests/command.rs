@@ -83,17 +83,6 @@ fn the_report_folder_contains_the_printed_document_and_a_page() {
 }
 
 #[test]
-fn the_printed_command_line_repeats_the_run() {
-    let (_, text, _) = run_toy(&["run", &toy_scenario("found"), "--quiet"]);
-    let line = text.lines().last().unwrap();
-    let words = shlex::split(line).unwrap();
-    let words: Vec<_> = words.iter().skip(1).map(String::as_str).collect();
-    let (exit, repeated_text, stderr) = run_toy(&words);
-    assert_eq!((exit, stderr.as_str()), (Exit::Failed, ""));
-    assert!(repeated_text.ends_with(&format!("{line}\n")));
-}
-
-#[test]
 fn the_seed_option_overrides_the_environment() {
     assert!(run_with_variable("0x2a", "").1.contains("seed 0x2a"));
     assert!(run_with_variable("0x2a", "--seed 7").1.contains("seed 0x7"));
@@ -159,28 +148,6 @@ fn scenario_new_never_replaces_a_file() {
     fs::write(&path, "mine").unwrap();
     assert_eq!(run_toy(&["scenario", "new", &path]).0, Exit::Usage);
     assert_eq!(fs::read_to_string(&path).unwrap(), "mine");
-}
-
-/// Checks the error messages of a built-in system: the position, the expected value and the advice.
-#[test]
-fn all_mistakes_in_settings_are_reported_at_once() {
-    let folder = Folder::new();
-    let path = folder.join("wrong.json");
-    let text = r#"{ "version": 1, "title": "t", "system": "paxos",
-        "settings": { "batch": 0, "window": 0, "snapshot_every": 0, "abdication_rounds": 1 } }"#;
-    let load = r#"{ "version": 1, "title": "t", "system": "paxos",
-        "workload": { "clients": 2000, "keys": 0, "timeout": "1us" } }"#;
-    for (text, expected) in [
-        (text, ["found `0`, expected at least 1", "found `1`, expected at least 2", "window"]),
-        (load, ["found `2000`, expected at most 1000", "help: make it at least", "workload.keys"]),
-    ] {
-        fs::write(&path, text).unwrap();
-        let (exit, _, message) = interregnum(&["scenario", "check", &path.display().to_string()]);
-        assert_eq!(exit, Exit::Usage, "{message}");
-        for words in expected {
-            assert!(in_one_row(&message).contains(words), "{words}: {message}");
-        }
-    }
 }
 
 /// Checks the reason and the advice that are printed with an inconclusive run.

@@ -1,6 +1,6 @@
 //! Tests of the way from a failure under random faults to its explanation.
 
-use crate::fixtures::{ChangedToy, Folder, interregnum, json_of, toy_scenario};
+use crate::fixtures::{ChangedToy, Folder, expect_exit, json_of, toy_scenario};
 use crate::support;
 use crate::toy_system::Toy;
 use interregnum::{Exit, Program};
@@ -16,20 +16,14 @@ use std::time::{Duration, Instant};
 const RANDOM_FAILURE: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/docs/examples/random-failure.json");
 
-fn output(args: &[&str], expected: Exit) -> String {
-    let (exit, text, error) = interregnum(args);
-    assert_eq!(exit, expected, "{text}{error}");
-    text
-}
-
 #[test]
 #[ignore = "needs several seconds (.ci/run)"]
 fn terminal_replay_and_page_explain_the_same_reduced_run() {
     let folder = Folder::new();
     let out = folder.path().display().to_string();
-    let text = output(&["run", RANDOM_FAILURE, "--out", &out], Exit::Failed);
+    let text = expect_exit(&["run", RANDOM_FAILURE, "--out", &out], Exit::Failed).0;
     assert!(text.lines().count() <= 40 && !text.contains("Exercised"), "{text}");
-    let steps = output(&["replay", RANDOM_FAILURE, "--steps"], Exit::Failed);
+    let steps = expect_exit(&["replay", RANDOM_FAILURE, "--steps"], Exit::Failed).0;
     assert!(steps.contains("Reduced from") && text.contains(&steps), "{steps}");
 
     let results = folder.read_json("results.json");
@@ -41,7 +35,7 @@ fn terminal_replay_and_page_explain_the_same_reduced_run() {
     assert_eq!(page.matches(" id=\"step").count(), step_count);
 
     let file = reduced["replay"].as_str().unwrap().rsplit(' ').next().unwrap();
-    let again = output(&["replay", file, "--steps"], Exit::Passed);
+    let again = expect_exit(&["replay", file, "--steps"], Exit::Passed).0;
     // A listed fault was not reduced, so nothing says that it is needed.
     let steps = steps.replace("  ← needed", "");
     assert_eq!(again.split_once("\n\n").unwrap().1, steps.split_once("\n\n").unwrap().1);
@@ -50,8 +44,8 @@ fn terminal_replay_and_page_explain_the_same_reduced_run() {
 #[test]
 fn the_tables_of_a_failure_need_verbose() {
     let planted = "paxos/ignores-reported-value";
-    assert!(!output(&["run", planted], Exit::Passed).contains("Exercised"));
-    let text = output(&["run", planted, "--verbose"], Exit::Passed);
+    assert!(!expect_exit(&["run", planted], Exit::Passed).0.contains("Exercised"));
+    let text = expect_exit(&["run", planted, "--verbose"], Exit::Passed).0;
     assert!(text.contains("Exercised") && text.contains("Steps"), "{text}");
 }
 
@@ -63,7 +57,7 @@ fn a_reduction_keeps_the_workload_of_the_file() {
     let folder = Folder::with("a.json", &scenario);
     let file = folder.arg("a.json");
     let out = folder.arg("out");
-    output(&["run", &file, "--out", &out], Exit::Failed);
+    expect_exit(&["run", &file, "--out", &out], Exit::Failed);
     let results = folder.read_json("out/results.json");
     let reduced = results["scenarios"][0]["kept"][0]["reduction"]["file"].as_str().unwrap();
     let reduced = folder.read_json(reduced);
@@ -154,7 +148,8 @@ fn most_explanations_are_about_the_process_with_the_bug() {
         for file in std::fs::read_dir(system.unwrap().path()).unwrap() {
             let file = file.unwrap().path().display().to_string();
             let folder = Folder::new();
-            output(&["run", &file, "--reduction", "0%", "--out", &folder.arg("out")], Exit::Passed);
+            let out = folder.arg("out");
+            expect_exit(&["run", &file, "--reduction", "0%", "--out", &out], Exit::Passed);
             let results = folder.read_json("out/results.json");
             let explanation = &results["scenarios"][0]["explanations"][0];
             // A bug of the operator acts in no process.

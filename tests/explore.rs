@@ -81,8 +81,7 @@ fn a_failure_is_printed_before_the_next_search() {
     scenario["expect"] = json!({});
     let folder = Folder::with("a.json", &scenario);
     folder.write("b.json", scenario);
-    let (exit, all, printed) = folder.run("explore .");
-    assert_eq!(exit, Some(1), "{all}{printed}");
+    let (all, printed) = folder.expect_exit("explore .", 1);
     let [failure, command] = printed.lines().collect::<Vec<_>>()[..] else { panic!("{printed}") };
     assert!(failure.contains("a.json: A5"), "{failure}");
     assert!(command.ends_with("a.json") && all.contains(command), "{command}");
@@ -145,14 +144,12 @@ fn a_stored_counterexample_can_be_replayed_and_run() {
     let history = fs::read_dir(folder.join("out/histories")).unwrap().next().unwrap();
     let history = format!("out/histories/{}", history.unwrap().file_name().display());
     assert_eq!(result["again"], json!(format!("interregnum replay {history} --seed 0")));
-    let (exit, printed, error) = folder.run(&format!("replay {history} --seed 0 --quiet"));
-    assert_eq!(exit, Some(0), "{printed}{error}");
+    let (printed, _) = folder.expect_exit(&format!("replay {history} --seed 0 --quiet"), 0);
     assert!(
         printed.contains("A5") && printed.contains(violation["what"].as_str().unwrap()),
         "{printed}"
     );
-    let (exit, _, error) = folder.run(&format!("run {history} --out report --quiet"));
-    assert_eq!(exit, Some(0), "{error}");
+    folder.expect_exit(&format!("run {history} --out report --quiet"), 0);
     let page = folder.read("report/index.html");
     assert!(page.contains(r#"id="step1""#), "the report shows the events as for any run");
 }

@@ -103,8 +103,7 @@ fn a_campaign_survives_being_killed() {
         assert!(whole_time.as_millis() > 0, "the campaign ends before any signal");
         fs::remove_dir_all(folder.join("killed")).unwrap();
     }
-    let (exit, _, error) = folder.run(&resumed);
-    assert_eq!(exit, Some(1), "{error}");
+    folder.expect_exit(&resumed, 1);
     let [whole, killed] = ["whole", "killed"].map(|out| campaign_files(&folder.join(out)));
     let names = |files: &BTreeMap<String, String>| files.keys().cloned().collect::<Vec<_>>();
     assert_eq!(names(&whole), names(&killed));
@@ -124,8 +123,7 @@ fn a_campaign_survives_being_killed() {
         for args in
             [format!("run killed/{finding_folder}/smallest.json"), format!("{replay} --quiet")]
         {
-            let (exit, text, error) = folder.run(&args);
-            assert_eq!(exit, Some(1), "{error}");
+            let (text, _) = folder.expect_exit(&args, 1);
             assert!(text.contains(finding["invariant"].as_str().unwrap()), "{text}");
         }
     }
@@ -207,8 +205,7 @@ fn a_campaign_that_cannot_write_its_journal_is_inconclusive() {
             "the report of an earlier campaign must not look like the result of this one"
         );
     }
-    let (exit, _, error) = folder.run(&format!("{args} 3 --resume"));
-    assert_eq!(exit, Some(0), "{error}");
+    folder.expect_exit(&format!("{args} 3 --resume"), 0);
 }
 
 /// Returns a line of a journal with this text.
@@ -260,8 +257,7 @@ fn a_damaged_journal_is_reported() {
         assert!(document.contains("\"seeds\":9,"), "{document}");
     }
     fs::write(&path, "").unwrap();
-    let (exit, _, error) = folder.run("report out");
-    assert_eq!(exit, Some(2), "{error}");
+    let (_, error) = folder.expect_exit("report out", 2);
     assert!(error.contains("out/journal: the journal is damaged: it is empty"), "{error}");
 }
 
@@ -337,8 +333,7 @@ fn merged_parts_equal_the_whole_campaign() {
     for file in ["journal", ".interregnum-lock"] {
         folder.write(&format!("copy/{file}"), folder.read(&format!("1/{file}")));
     }
-    let (exit, text, error) = folder.run("report 2 copy 0 1 --out merged");
-    assert_eq!(exit, Some(1), "{error}");
+    let (text, error) = folder.expect_exit("report 2 copy 0 1 --out merged", 1);
     assert!(error.contains("copy: left out, because another folder has the same shard"), "{error}");
     assert!(!text.contains("missing"), "{text}");
     let [whole, merged] = ["whole", "merged"].map(|out| comparable_results(&folder, out));
@@ -361,8 +356,7 @@ fn merged_parts_equal_the_whole_campaign() {
         }
     }
 
-    let (exit, text, _) = folder.run("report 0 2 --out part");
-    assert_eq!(exit, Some(1));
+    let (text, _) = folder.expect_exit("report 0 2 --out part", 1);
     assert!(text.contains("missing shards: 1/3"), "{text}");
 }
 
@@ -603,16 +597,14 @@ fn a_campaign_that_would_find_nothing_is_inconclusive() {
     let idle = r#"{ "version": 1, "title": "t", "system": "paxos-lease", "duration": "1s",
         "max_events": 10 }"#;
     folder.write("idle.json", idle);
-    let (exit, text, error) = folder.run("fuzz idle.json --seeds 2 --out out");
-    assert_eq!(exit, Some(3), "{text}{error}");
+    let (text, _) = folder.expect_exit("fuzz idle.json --seeds 2 --out out", 3);
     assert!(text.contains("planted bugs of paxos-lease was found in these scenarios"), "{text}");
 }
 
 #[test]
 fn a_campaign_in_which_no_run_ends_says_what_to_do() {
     let folder = Folder::with("endless.json", ENDLESS);
-    let (exit, text, error) = folder.run("fuzz endless.json --for 10ms --out out");
-    assert_eq!(exit, Some(4), "{text}{error}");
+    let (text, _) = folder.expect_exit("fuzz endless.json --for 10ms --out out", 4);
     assert!(text.contains("1 scenario did not run. Give the campaign more time"), "{text}");
     assert!(text.contains("0 passed; 0 checked"), "{text}");
 }

@@ -36,8 +36,7 @@ fn the_command_contains_every_scenario() {
 fn a_built_in_scenario_runs_and_is_replayed_anywhere() {
     let folder = Folder::new();
     let args = "run register/quiet.json --format json --out report";
-    let (exit, text, error) = folder.run(args);
-    assert_eq!(exit, Some(0), "{error}");
+    let (text, _) = folder.expect_exit(args, 0);
     assert!(folder.join("report/index.html").exists());
     let document = json_of(&text);
     let replay = document["runs"][0]["replay"].as_str().unwrap();
@@ -50,13 +49,11 @@ fn a_built_in_scenario_runs_and_is_replayed_anywhere() {
 fn run_without_a_file_uses_the_built_in_scenarios() {
     let folder = Folder::new();
     // No seed, so that scenarios are only loaded.
-    let (exit, _, error) = folder.run("run --seeds 0..0");
-    assert_eq!(exit, Some(4));
+    let (_, error) = folder.expect_exit("run --seeds 0..0", 4);
     assert!(error.contains("the range of seeds is empty"), "{error}");
     // A folder of one's own takes precedence.
     fs::create_dir(folder.join("scenarios")).unwrap();
-    let (exit, _, error) = folder.run("run --seeds 0..0");
-    assert_eq!(exit, Some(4));
+    let (_, error) = folder.expect_exit("run --seeds 0..0", 4);
     assert!(error.contains("no scenario file in scenarios"), "{error}");
 }
 
@@ -88,13 +85,11 @@ fn an_unknown_scenario_is_answered_with_the_nearest_name() {
     let folder = Folder::new();
     for wrong in ["paxos/depsoed.json", "paxos/deposed", "deposed", "scenarios/paxos/deposd.json"] {
         for command in ["run", "scenario copy"] {
-            let (exit, _, error) = folder.run(&format!("{command} {wrong}"));
-            assert_eq!(exit, Some(2));
+            let (_, error) = folder.expect_exit(&format!("{command} {wrong}"), 2);
             assert!(error.contains("did you mean `paxos/deposed.json`?"), "{error}");
         }
     }
-    let (exit, _, error) = folder.run("scenario format paxos/deposed.json");
-    assert_eq!(exit, Some(2));
+    let (_, error) = folder.expect_exit("scenario format paxos/deposed.json", 2);
     assert!(error.contains("`interregnum scenario copy paxos/deposed.json`"), "{error}");
 }
 
@@ -108,7 +103,6 @@ fn a_file_of_another_program_may_be_larger_than_any_scenario() {
     assert_eq!((exit, text.as_str()), (Some(0), "./quiet.json: ok\n"));
     assert!(error.ends_with("skipped: ./package-lock.json\n"), "{error}");
 
-    let (exit, _, error) = folder.run("fuzz . --seeds 1 --jobs 1");
-    assert_eq!(exit, Some(0), "{error}");
+    let (_, error) = folder.expect_exit("fuzz . --seeds 1 --jobs 1", 0);
     assert!(error.contains("skipped: ./package-lock.json\n"), "{error}");
 }

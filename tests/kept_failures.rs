@@ -139,8 +139,7 @@ fn a_finding_that_cannot_be_retried_is_named_in_each_report() {
         .run(&format!("fuzz s.json --seeds {RARE_BUG_SEEDS} --reduction 0% --out o --format json"));
     let id = json_of(&text)["findings"][0]["id"].as_str().unwrap().to_owned();
     folder.write(&format!("o/findings/{id}/scenario.json"), "{");
-    let (exit, text, _) = folder.run("fuzz s.json --seeds 2 --out o");
-    assert_eq!(exit, Some(3), "{text}");
+    let (text, _) = folder.expect_exit("fuzz s.json --seeds 2 --out o", 3);
     let documents = ["index.html", "junit.xml", "summary.md", "fuzz.json"];
     for text in documents.map(|name| folder.read(&format!("o/{name}"))).iter().chain([&text]) {
         assert!(text.contains(&id) && in_one_row(text).contains("cannot be run"), "{text}");

@@ -350,8 +350,7 @@ fn scenarios_for_the_simulator_only_are_refused() {
         let faults = [("1s", "1s", r#""pause": { "target": "all" }"#), ("2s", "1s", second_fault)];
         let scenario = fault_scenario(system, &faults);
         folder.write("scenario.json", scenario);
-        let (exit, _, error) = folder.run("live scenario.json --out cluster");
-        assert_eq!(exit, Some(2), "{error}");
+        let (_, error) = folder.expect_exit("live scenario.json --out cluster", 2);
         assert!(error.contains(expected), "{error}");
         assert!(!folder.join("cluster").exists());
     }
@@ -364,10 +363,7 @@ fn each_kind_of_nodes_runs_its_own_machine() {
     let run = |arguments: &str| {
         let program = process::toy_path().with_file_name("kinds");
         let mut command = process::piped(program);
-        let output =
-            command.current_dir(folder.path()).args(arguments.split(' ')).output().unwrap();
-        let [out, error] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
-        (output.status.code(), out, error)
+        process::run(command.current_dir(folder.path()).args(arguments.split(' ')))
     };
     for system in ["commit", "partly"] {
         let scenario = format!(

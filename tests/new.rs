@@ -102,8 +102,7 @@ fn an_example_is_copied_into_a_new_or_an_empty_folder() {
         ("nats", "register", "register/programs.json"),
     ] {
         let folder = Folder::new();
-        let (exit, _, error) = folder.run(&format!("new '{path}' --template {template}"));
-        assert_eq!(exit, Some(0), "{error}");
+        let (_, error) = folder.expect_exit(&format!("new '{path}' --template {template}"), 0);
         assert!(error.contains(&format!("apt-get install {template}-server ")), "{error}");
         assert!(error.contains(&format!("run --programs {programs} --workload ")), "{error}");
         let mut written = read_files(&folder.join(path));
@@ -119,8 +118,7 @@ fn an_example_is_copied_into_a_new_or_an_empty_folder() {
 #[test]
 fn the_training_job_is_copied_with_the_commands_of_its_readme() {
     let folder = Folder::new();
-    let (exit, _, error) = folder.run("new job --template torchrun");
-    assert_eq!(exit, Some(0), "{error}");
+    let (_, error) = folder.expect_exit("new job --template torchrun", 0);
     let mut written = read_files(&folder.join("job"));
     assert!(written.remove(ACTION).is_some());
     let example = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/programs/torchrun");
@@ -134,8 +132,7 @@ fn the_training_job_is_copied_with_the_commands_of_its_readme() {
 fn the_template_of_scenarios_passes_and_installs_this_revision() {
     let folder = Folder::new();
     fs::create_dir(folder.join(".git")).unwrap();
-    let (exit, _, error) = folder.run("new . --template scenarios --source git@example.org:i.git");
-    assert_eq!(exit, Some(0), "{error}");
+    folder.expect_exit("new . --template scenarios --source git@example.org:i.git", 0);
     let mut written = read_files(folder.path());
     let mut template =
         read_files(&Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/scenarios"));
@@ -146,8 +143,7 @@ fn the_template_of_scenarios_passes_and_installs_this_revision() {
     let revision = action.split_once("REVISION: \"").unwrap().1.split_once('"').unwrap().0;
     let (_, version, _) = folder.run("--version");
     assert!(version.contains(revision.trim_start_matches('v')), "{revision}: {version}");
-    let (exit, text, error) = folder.run("run scenarios --seeds 0..2");
-    assert_eq!(exit, Some(0), "{text}{error}");
+    folder.expect_exit("run scenarios --seeds 0..2", 0);
 }
 
 #[test]
@@ -159,8 +155,7 @@ fn an_example_replaces_nothing() {
         ("client.py", "error: client.py: this is not an empty folder and was not changed; "),
         ("good --source .", "error: good: . does not contain the source of Interregnum"),
     ] {
-        let (exit, _, error) = folder.run(&format!("new {args} --template etcd"));
-        assert_eq!(exit, Some(2), "{args:?}");
+        let (_, error) = folder.expect_exit(&format!("new {args} --template etcd"), 2);
         assert!(error.starts_with(expected), "{error}");
     }
     assert_eq!(read_files(folder.path()), [("client.py".to_owned(), "mine".to_owned())].into());
@@ -179,8 +174,7 @@ fn the_workflow_tests_the_crate_and_keeps_the_report() {
 #[test]
 fn missing_parent_folders_are_created() {
     let folder = Folder::new();
-    let (exit, _, error) = folder.run("new my/own/good");
-    assert_eq!(exit, Some(0), "{error}");
+    folder.expect_exit("new my/own/good", 0);
     assert!(folder.join("my/own/good/src/main.rs").is_file());
 }
 
@@ -201,8 +195,7 @@ fn existing_files_are_not_changed_and_errors_leave_no_files() {
         ("My_Protocol", "error: My_Protocol: `My_Protocol` cannot be the name of a protocol: "),
         ("good --source there", "error: good: there does not contain the source of Interregnum, "),
     ] {
-        let (exit, _, error) = folder.run(&format!("new {args}"));
-        assert_eq!(exit, Some(2), "{args:?}");
+        let (_, error) = folder.expect_exit(&format!("new {args}"), 2);
         assert!(error.starts_with(expected), "{error}");
     }
     assert_eq!(read_files(here), [("file".to_owned(), "mine".to_owned())].into());
@@ -245,8 +238,7 @@ fn the_source_can_be_a_git_repository() {
     let folder = Folder::new();
     let repository = Folder::new();
     let url = create_repository(repository.path());
-    let (exit, _, error) = folder.run(&format!("new good --source '{url}'"));
-    assert_eq!(exit, Some(0), "{error}");
+    let (_, error) = folder.expect_exit(&format!("new good --source '{url}'"), 0);
     let advice = "add --source and the URL";
     assert!(!error.contains(advice), "{error}");
     // Cargo finds all crates there. Dependencies from the registry are not needed for this.
@@ -304,9 +296,8 @@ fn no_file_gets_the_password_of_a_url() {
     let folder = Folder::new();
     for (name, template) in [("code", "short"), ("files", "scenarios")] {
         let url = "https://me:s3cret@example.org/my%20project/i.git";
-        let (exit, _, error) =
-            folder.run(&format!("new {name} --template {template} --source {url}"));
-        assert_eq!(exit, Some(0), "{error}");
+        let (_, error) =
+            folder.expect_exit(&format!("new {name} --template {template} --source {url}"), 0);
         assert!(error.contains("without its user and password"), "{error}");
         let written = String::from_iter(read_files(&folder.join(name)).into_values());
         assert!(written.contains("https://example.org/my%20project/i.git"), "{name}");

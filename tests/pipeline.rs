@@ -85,8 +85,7 @@ fn zsh_accepts_its_completions() {
 fn every_subcommand_has_a_manual_page() {
     let folder = Folder::new();
     let (_, main, _) = folder.run("man");
-    let (exit, _, note) = folder.run("man --out pages");
-    assert_eq!(exit, Some(0));
+    let (_, note) = folder.expect_exit("man --out pages", 0);
     assert!(note.contains("to read one: man -l pages/interregnum.1"), "{note}");
     let pages = folder.join("pages");
     assert_eq!(fs::read_to_string(pages.join("interregnum.1")).unwrap(), main);

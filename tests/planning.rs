@@ -1,6 +1,6 @@
 //! The questions of a planner: how many nodes and spares, and which session and interval of checkpoints.
 
-use crate::fixtures::{Folder, in_one_row, interregnum, json_of};
+use crate::fixtures::{Folder, expect_exit, in_one_row, interregnum, json_of};
 use interregnum::Exit;
 use serde_json::{Value, json};
 
@@ -17,9 +17,7 @@ fn command(name: &str, scenario: &Value, options: &[&str]) -> (Exit, String) {
 fn results(name: &str, scenario: &Value, options: &[&str]) -> Value {
     let folder = Folder::with("s.json", scenario);
     let file = folder.arg("s.json");
-    let (exit, text, error) = interregnum(&[&[name, &file, "--format", "json"], options].concat());
-    assert_eq!(exit, Exit::Passed, "{error}");
-    json_of(&text)
+    json_of(&expect_exit(&[&[name, &file, "--format", "json"], options].concat(), Exit::Passed).0)
 }
 
 fn with_fault(fault: &Value) -> Value {

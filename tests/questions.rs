@@ -1,6 +1,6 @@
 //! Tests of the options of `replay` that ask about one time, field or event.
 
-use crate::fixtures::{Folder, in_one_row, interregnum, json_of};
+use crate::fixtures::{Folder, expect_exit, in_one_row, interregnum, json_of};
 use interregnum::Exit;
 use serde_json::{Value, json};
 
@@ -17,9 +17,7 @@ fn scenario() -> Folder {
 
 fn replay(folder: &Folder, options: &[&str]) -> String {
     let file = folder.arg("a.json");
-    let (exit, text, error) = interregnum(&[&["replay", &file], options].concat());
-    assert_eq!(exit, Exit::Passed, "{text}{error}");
-    text
+    expect_exit(&[&["replay", &file], options].concat(), Exit::Passed).0
 }
 
 fn trace(folder: &Folder, until: &str) -> Vec<Value> {

@@ -1,6 +1,6 @@
 //! Tests of `interregnum report`: it writes the same documents again, and handles any JSON input without harm.
 
-use crate::fixtures::{Folder, interregnum, read_files, toy_scenario};
+use crate::fixtures::{Folder, expect_exit, interregnum, read_files, toy_scenario};
 use interregnum::Exit;
 use proptest::prelude::*;
 use serde_json::Value;
@@ -79,8 +79,7 @@ fn a_folder_contains_one_report() {
     let in_out = |name: &str| folder.join("out").join(name);
     let names = || read_files(&in_out("")).into_keys().collect::<Vec<_>>();
     let audit = ["audit", "paxos", "--mutant", "paxos/leads-one-promise-short", "--out", &out];
-    let (exit, _, note) = interregnum(&audit);
-    assert_eq!(exit, Exit::Passed);
+    let (_, note) = expect_exit(&audit, Exit::Passed);
     assert!(note.ends_with(&format!("report: {out}/index.html\n")), "{note}");
     let file_count =
         |folder: &str| names().into_iter().filter(|name| name.starts_with(folder)).count();
@@ -214,8 +213,7 @@ fn a_report_file_that_cannot_be_written_changes_the_exit_code() {
         if taken == "regressions" {
             fs::write(out.join(FILE_LIST), "").unwrap();
         }
-        let (exit, text, error) = interregnum(&args);
-        assert_eq!(exit, Exit::Usage, "{text}{error}");
+        let (text, error) = expect_exit(&args, Exit::Usage);
         assert!(text.contains(expected_text) && error.contains("error: "), "{text}{error}");
         fs::remove_dir_all(&out).unwrap();
     }

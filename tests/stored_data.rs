@@ -133,8 +133,7 @@ fn the_recordings_of_all_releases_are_judged() {
         ("0.1.6", "paxos", false),
     ] {
         let folder = unpacked(&format!("{release}/recordings"));
-        let (exit, text, error) = folder.run(&format!("judge {name}"));
-        assert_eq!(exit, Some(0), "{release} {name}: {text}{error}");
+        folder.expect_exit(&format!("judge {name}"), 0);
         if differs {
             let path = format!("{name}/cluster.json");
             let mut cluster = folder.read_json(&path);

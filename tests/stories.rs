@@ -1,6 +1,6 @@
 //! Tests of the stories of runs, and of the distributions of many seeds.
 
-use crate::fixtures::{Folder, in_one_row, interregnum, json_of};
+use crate::fixtures::{Folder, expect_exit, in_one_row, interregnum, json_of};
 use interregnum::Exit;
 use serde_json::json;
 
@@ -10,9 +10,7 @@ const SHOWCASE: &str = "leadership/new-session-frees-roles";
 const BUG_MARK: &str = "← the planted bug acts";
 
 fn output(args: &[&str]) -> String {
-    let (exit, text, error) = interregnum(args);
-    assert_eq!(exit, Exit::Passed, "{text}{error}");
-    text
+    expect_exit(args, Exit::Passed).0
 }
 
 /// Returns the rows of a terminal with 100 columns that a text fills.
@@ -51,9 +49,8 @@ fn a_failure_folds_lower_layers_and_marks_the_planted_bug() {
 
 #[test]
 fn a_sound_twin_has_a_story_and_keeps_its_exit_code() {
-    let (exit, text, _) =
-        interregnum(&["replay", "paxos/grants-below-promise", "--sound", "--steps"]);
-    assert_eq!(exit, Exit::Inconclusive, "{text}");
+    let args = ["replay", "paxos/grants-below-promise", "--sound", "--steps"];
+    let (text, _) = expect_exit(&args, Exit::Inconclusive);
     assert!(text.contains(" leads") && !text.contains(BUG_MARK), "{text}");
 }
 

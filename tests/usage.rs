@@ -1,6 +1,6 @@
 //! Tests of common situations for new users with scenarios of their own.
 
-use crate::fixtures::{Folder, PLANTED, failing, in_one_row, interregnum, json_of};
+use crate::fixtures::{Folder, PLANTED, expect_exit, failing, in_one_row, interregnum, json_of};
 use interregnum::Exit;
 use serde_json::{Value, json};
 use std::fs;
@@ -33,15 +33,13 @@ fn a_run_in_which_all_disks_are_lost_is_inconclusive() {
         ("meant", blank(json!("all"), json!(["blank-disk"]))),
         ("one", blank(json!({ "node": 1 }), json!([]))),
     ]);
-    let (exit, text, _) = interregnum(&["run", &all]);
-    assert_eq!(exit, Exit::Inconclusive, "{text}");
+    let (text, _) = expect_exit(&["run", &all], Exit::Inconclusive);
     assert!(
         text.contains("inconclusive: at 6.000000s too few nodes were left that can serve"),
         "{text}"
     );
     for passed in [meant, one] {
-        let (exit, text, _) = interregnum(&["run", &passed]);
-        assert_eq!(exit, Exit::Passed, "{text}");
+        expect_exit(&["run", &passed], Exit::Passed);
     }
 }
 
@@ -66,8 +64,7 @@ fn slow_answers_over_a_wide_network_are_no_outage() {
     let (_folder, [paxos, register]) =
         write_scenarios([("paxos", wide("paxos")), ("register", wide("register"))]);
     let args = ["compare", &paxos, &register, "--seeds", "0..2", "--format", "json"];
-    let (exit, text, error) = interregnum(&args);
-    assert_eq!(exit, Exit::Passed, "{error}");
+    let (text, _) = expect_exit(&args, Exit::Passed);
     let compared = json_of(&text);
     assert_eq!(compared["outage_ns"], 800_000_000);
     for row in compared["rows"].as_array().unwrap() {
@@ -84,14 +81,12 @@ fn a_comparison_shows_failures() {
     let (folder, [sound, buggy]) = write_scenarios([("sound", sound), ("buggy", buggy)]);
     let out = folder.join("out");
     let args = ["compare", &sound, &buggy, "--seeds", "0..4"];
-    let (exit, text, _) = interregnum(&args);
-    assert_eq!(exit, Exit::Failed, "{text}");
+    let (text, _) = expect_exit(&args, Exit::Failed);
     assert!(text.contains("\nbuggy, seed 0x") && text.contains("With --out DIR"), "{text}");
 
     let (_, text, _) = interregnum(&[&args[..], &["--out", out.to_str().unwrap()]].concat());
     let line = text.lines().find_map(|line| line.strip_prefix("interregnum run ")).unwrap();
-    let (exit, repeated_text, _) = interregnum(&["run", line]);
-    assert_eq!(exit, Exit::Failed, "{repeated_text}");
+    let (repeated_text, _) = expect_exit(&["run", line], Exit::Failed);
     let why = text.lines().find(|line| line.starts_with("buggy, seed 0x")).unwrap();
     let description = why.split_once(": ").unwrap().1;
     assert!(
@@ -105,8 +100,8 @@ fn a_comparison_shows_failures() {
 /// The error must not list all planted bugs.
 #[test]
 fn the_error_for_an_unknown_planted_bug_is_short() {
-    let (exit, _, error) = interregnum(&["audit", "--mutant", "nothing"]);
-    assert_eq!(exit, Exit::Usage);
+    let (text, error) = expect_exit(&["audit", "--mutant", "nothing"], Exit::Usage);
+    assert!(text.is_empty() && error.contains("unknown") && error.contains("such as "), "{error}");
     assert!(error.len() < 200 && error.contains("`scenario list scenarios/audit`"), "{error}");
 }
 
@@ -144,8 +139,7 @@ fn common_mistakes_in_a_file_get_a_hint_that_fits() {
         ("{\u{a0}\"version\": 1}".to_owned(), "a special space"),
     ] {
         let folder = Folder::with("file.json", &text);
-        let (exit, _, error) = interregnum(&["scenario", "check", &folder.arg("file.json")]);
-        assert_eq!(exit, Exit::Usage, "{text}");
+        let (_, error) = expect_exit(&["scenario", "check", &folder.arg("file.json")], Exit::Usage);
         assert!(in_one_row(&error).contains(hint), "{text}: {error}");
     }
 }
@@ -158,8 +152,7 @@ fn an_unknown_name_is_compared_with_systems_fields_and_faults() {
         ("crash", "scenario faults crash` shows its fields"),
         ("xyz", "unknown system or field `xyz`; systems: "),
     ] {
-        let (exit, _, error) = interregnum(&["scenario", "fields", name]);
-        assert_eq!(exit, Exit::Usage);
+        let (_, error) = expect_exit(&["scenario", "fields", name], Exit::Usage);
         assert!(error.contains(hint), "{error}");
     }
 }

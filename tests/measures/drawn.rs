@@ -2,7 +2,7 @@
 //!
 //! A failure prints its shrunk scenario as a file. `PROPTEST_CASES` and `PROPTEST_RNG_SEED` choose further cases.
 
-use super::{MS, command, merged};
+use super::{MS, command, with};
 use crate::fixtures::json_of;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -22,7 +22,7 @@ struct Run {
 
 impl Run {
     fn of(scenario: &Value, fields: Value) -> Self {
-        let scenario = merged(scenario.clone(), &fields);
+        let scenario = with(scenario.clone(), fields);
         let (_, text) = command("run", &scenario, &["--reduction", "0%", "--format", "json"]);
         assert!(text.starts_with('{'), "{scenario}: {text}");
         let run = Self { scenario, result: json_of(&text)["runs"][0].take() };
@@ -82,7 +82,7 @@ prop_compose! {
         clients in 2..6_u8,
         far_ms in prop::option::weighted(0.3, 20..140_u64),
     ) -> Value {
-        let mut scenario = merged(hardware, &json!({ "system": system, "cluster": { "nodes": nodes }, "duration": "60s" }));
+        let mut scenario = with(hardware, json!({ "system": system, "cluster": { "nodes": nodes }, "duration": "60s" }));
         scenario["workload"] = match system {
             "leadership" => json!({ "roles": 1, "leaves": "0%" }),
             _ => json!({ "clients": clients }),
@@ -112,7 +112,7 @@ prop_compose! {
             "system": "recovery", "cluster": { "nodes": ranks + 2 }, "settings": settings,
             "duration": format!("{}ms", 200 * step_ms),
         });
-        (merged(hardware, &fields), step_ms)
+        (with(hardware, fields), step_ms)
     }
 }
 
@@ -129,7 +129,7 @@ fn harm(number: usize, step_ms: u64) -> Value {
         json!({ "delay": { "target": target, "extra": steps(3) } }),
         json!({ "pause": { "target": "all" }, "for": steps(70) }),
     ];
-    merged(json!({ "at": steps(30) }), &harms[number % harms.len()])
+    with(json!({ "at": steps(30) }), harms[number % harms.len()].clone())
 }
 
 fn role_of(scenario: &Value) -> &'static str {
@@ -233,12 +233,12 @@ proptest! {
             json!({ "delay": { "target": target, "extra": steps(3), "only": { "peer": { "node": (node + 1) % 3 } } } }),
             json!({ "pause": { "target": { "node": node, "part": "program" } }, "for": steps(3), "every": steps(4) }),
         ];
-        let with = |fault: &Value| {
-            let faults = [merged(json!({ "at": steps(30) }), fault)];
+        let run_with = |fault: &Value| {
+            let faults = [with(json!({ "at": steps(30) }), fault.clone())];
             Run::of(&scenario, json!({ "faults": faults, "duration": steps(600) }))
         };
-        let sick = with(&sicknesses[number]);
-        let dead = with(&json!({ "crash": { "target": target } }));
+        let sick = run_with(&sicknesses[number]);
+        let dead = run_with(&json!({ "crash": { "target": target } }));
         prop_assert!(2 * sick.count("kept_steps") >= dead.count("kept_steps"), "{sick}");
     }
 

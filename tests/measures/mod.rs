@@ -6,7 +6,7 @@ mod naive;
 mod relations;
 mod standby;
 
-use crate::fixtures::{Folder, json_of};
+use crate::fixtures::{Folder, json_of, with};
 use crate::support;
 use interregnum::{Exit, Program, builtin};
 use interregnum_sim::measure::table::{MEASURES, Topic};
@@ -63,20 +63,13 @@ fn count_without_load() -> usize {
     MEASURES.iter().filter(|measure| measure.topic != Topic::Load).count()
 }
 
-fn merged(mut scenario: Value, fields: &Value) -> Value {
-    for (name, value) in fields.as_object().unwrap() {
-        scenario[name] = value.clone();
-    }
-    scenario
-}
-
 impl Subject {
     fn scenario(&self, fields: Value) -> Value {
         let usual = json!({
             "version": 1, "system": self.system, "cluster": { "nodes": 3 }, "duration": "14s",
             "network": { "delay": "2ms" },
         });
-        merged(merged(usual, &self.fields), &fields)
+        with(with(usual, self.fields.clone()), fields)
     }
 
     /// Returns the scenario in which a fault of this kind hits the victim.

@@ -1,6 +1,6 @@
 //! Changes a scenario in ways whose effect on each measure is known without the simulator.
 
-use super::{MS, Run, Subject, command, command_in, count_without_load, merged, run, subjects};
+use super::{MS, Run, Subject, command, command_in, count_without_load, run, subjects, with};
 use crate::fixtures::{Folder, in_one_row, json_of};
 use interregnum::Exit;
 use interregnum_sim::measure::table::{Definition, MEASURES};
@@ -89,7 +89,7 @@ fn between_runs(subject: &Subject, harmed: &Run) -> Vec<String> {
         if it.name == "median_latency" { stays(it, one, other) } else { one == other }
     }));
 
-    let longer = run(&merged(scenario.clone(), &json!({ "duration": "20s" })));
+    let longer = run(&with(scenario.clone(), json!({ "duration": "20s" })));
     found.extend(violations(KeepsCostInLongerRun, [harmed, &longer], stays));
 
     let paused = run(&subject.harmed("pause"));
@@ -104,7 +104,7 @@ fn between_runs(subject: &Subject, harmed: &Run) -> Vec<String> {
         json!({ "expect": { "unserved": "10ms", "at_most": { "longest_outage": "1ms", "max_ms_client_waited": 1 } } }),
     ];
     for fields in unchanged {
-        let other = run(&merged(scenario.clone(), &fields));
+        let other = run(&with(scenario.clone(), fields.clone()));
         if other != *harmed {
             found.push(format!("{fields} changes {harmed:?} to {other:?}"));
         }
@@ -178,8 +178,7 @@ fn in_limits_and_formats(subject: &Subject, harmed: &Run) -> Vec<String> {
     }
     let mut found = Vec::new();
     let folder = Folder::new();
-    let limited =
-        |expect: Value| merged(subject.harmed("power_loss"), &json!({ "expect": expect }));
+    let limited = |expect: Value| with(subject.harmed("power_loss"), json!({ "expect": expect }));
     let options = ["--seed", "1", "--out", &folder.arg("out")];
     let (exit, terminal) = command_in(&folder, "run", &limited(kept), &options);
     if exit != Exit::Passed {
@@ -286,8 +285,7 @@ fn a_comparison_keeps_the_class_of_a_listed_fault_or_says_that_it_cannot() {
             "faults": [{ "at": "500ms", "for": "1s", "loss": loss }], "workload": { "pause": "50ms" },
         })
     };
-    let folder =
-        Folder::with("register.json", merged(scenario("register"), &json!({ "faults": [] })));
+    let folder = Folder::with("register.json", with(scenario("register"), json!({ "faults": [] })));
     let options = [&folder.arg("register.json"), "--seeds", "1..2", "--format", "json"];
     let compared = json_of(&command_in(&folder, "compare", &scenario("paxos"), &options).1);
     let own = run(&scenario("paxos"));

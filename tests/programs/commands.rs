@@ -8,9 +8,10 @@ pub(super) fn server(name: &str, script: &str) -> Value {
     json!({ "name": name, "command": ["sh", "-c", script], "ready_when_prints": "^ready" })
 }
 
-pub(super) fn with(mut object: Value, fields: Value) -> Value {
-    object.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
-    object
+/// Returns a folder with the server `db`, which must not print `panic`.
+pub(super) fn one_server(script: &str, fields: Value) -> Folder {
+    let db = with(server("db", script), json!({ "never_prints": ["^panic"] }));
+    Folder::with_commands(json!([with(db, fields)]), &[])
 }
 
 impl Folder {

@@ -1,6 +1,6 @@
 //! The moments and victims of composed episodes, and the faults that they use.
 
-use super::commands::{server, with};
+use super::commands::server;
 use super::*;
 use std::process::Command;
 

@@ -1,6 +1,6 @@
 //! The fields that set a failure aside. Each test fails without its field, and the result names what was spared.
 
-use super::commands::{calm, server, with};
+use super::commands::{calm, server};
 use super::*;
 
 /// Returns a server that fails in its second life, if this test of the shell is true then.

@@ -1,8 +1,7 @@
 //! What the terminal says about a failure of servers, and the runs that this costs.
 
-use super::commands::{calm, server, with};
+use super::commands::{calm, one_server, server};
 use super::*;
-use std::process::Command;
 
 #[test]
 fn the_story_follows_the_key_of_a_failure_and_leaves_other_servers_out() {
@@ -57,8 +56,7 @@ fn a_server_that_cannot_start_again_is_told_with_its_error() {
 #[test]
 fn a_file_that_was_already_removed_is_not_blamed() {
     let script = "if [ -e started ]; then echo panic; fi; touch started; sync; touch trial; rm trial; touch data";
-    let db = with(server("db", script), json!({ "never_prints": ["^panic"] }));
-    let folder = Folder::with_commands(json!([db]), &[]);
+    let folder = one_server(script, json!({}));
     let files = json!({ "files": { "on": "db", "loses": [{ "path": "trial" }] } });
     let power = json!({ "at": "100ms", "for": "10ms", "power_loss": { "target": files } });
     let printed = folder.run_with(1, json!({ "faults": [power] }), 1);
@@ -67,8 +65,7 @@ fn a_file_that_was_already_removed_is_not_blamed() {
 
 #[test]
 fn the_run_that_explains_a_failure_saves_its_files() {
-    let db = with(server("db", "echo panic"), json!({ "never_prints": ["^panic"] }));
-    let folder = Folder::with_commands(json!([db]), &[]);
+    let folder = one_server("echo panic", json!({}));
     folder.run_with(1, calm(), 1);
     for options in
         ["run s.json --reduction 0% --out r", "replay s.json --quiet --out r2 --core db-0@0s"]
@@ -85,8 +82,7 @@ fn the_run_that_explains_a_failure_saves_its_files() {
 
 #[test]
 fn a_report_keeps_the_logs_of_earlier_failures() {
-    let db = with(server("db", "echo panic"), json!({ "never_prints": ["^panic"] }));
-    let folder = Folder::with_commands(json!([db]), &[]);
+    let folder = one_server("echo panic", json!({}));
     folder.run_with(1, calm(), 1);
     for seed in [1, 2, 2] {
         folder.run_to(
@@ -108,8 +104,7 @@ fn a_report_keeps_the_logs_of_earlier_failures() {
 #[test]
 fn the_original_run_is_explained_and_reported_before_its_reduction() {
     let script = "[ ! -e started ] || echo panic; touch started; sync";
-    let db = with(server("db", script), json!({ "never_prints": ["^panic"] }));
-    let folder = Folder::with_commands(json!([db]), &[]);
+    let folder = one_server(script, json!({}));
     let printed = folder.run_to("run --programs p.json --reduction 4% --out r", 1);
     let (early, _) = printed.stderr.split_once(": reduced to ").unwrap();
     assert_has(early, "db-0 | panic");
@@ -119,8 +114,7 @@ fn the_original_run_is_explained_and_reported_before_its_reduction() {
 
 #[test]
 fn a_failure_is_explained_before_the_further_seeds_run() {
-    let db = with(server("db", "echo panic"), json!({ "never_prints": ["^panic"] }));
-    let folder = Folder::with_commands(json!([db]), &[]);
+    let folder = one_server("echo panic", json!({}));
     let printed = folder.run_to("run --programs p.json --seeds 0..2 --reduction 0% --jobs 1", 1);
     let (early, _) = printed.stderr.split_once("failed  seed 0x1").unwrap();
     assert_has(early, "db-0 | panic");
@@ -128,8 +122,7 @@ fn a_failure_is_explained_before_the_further_seeds_run() {
 
 #[test]
 fn a_replay_says_first_that_the_program_has_changed() {
-    let db = with(server("db", "cat {here}/text"), json!({ "never_prints": ["^panic"] }));
-    let folder = Folder::with_commands(json!([db]), &[]);
+    let folder = one_server("cat {here}/text", json!({}));
     folder.write("text", "panic\n");
     let printed = folder.run_with(1, calm(), 1);
     let replay = printed.lines().find_map(|line| Some(line.split_once(" replay ")?.1)).unwrap();
@@ -242,8 +235,7 @@ fn a_hang_begins_at_the_last_success_and_blames_no_later_loss() {
 #[test]
 #[ignore = "needs several seconds (.ci/run)"]
 fn a_campaign_explains_a_failure_before_it_reduces_it() {
-    let db = with(server("db", "echo panic"), json!({ "never_prints": ["^panic"] }));
-    let folder = Folder::with_commands(json!([db]), &[]);
+    let folder = one_server("echo panic", json!({}));
     let printed = folder.run_to("fuzz --programs p.json --seeds 1 --reduction 0% --out f", 1);
     assert_has(&printed.stderr, "db-0 | panic");
 }
@@ -260,10 +252,7 @@ fn a_lost_element_is_followed_from_its_write_to_the_read_that_lacks_it() {
         )
         .replace("read -r elements < elements", &ask(""));
     folder.write("asking.sh", client);
-    folder.write("set.c", include_str!("hasty_set.c"));
-    let compiled =
-        Command::new("cc").args(["set.c", "-o", "set"]).current_dir(folder.path()).status();
-    assert!(compiled.unwrap().success());
+    folder.compile(include_str!("hasty_set.c"), &["-o", "set"]);
     let db = json!({ "name": "db", "count": 2, "command": ["{here}/set"], "ready_when_prints": "ready" });
     folder.edit("p.json", |file| file["servers"] = json!([db]));
     let files = json!({ "files": { "on": "db-0", "loses": [{ "path": "elements" }] } });

@@ -1,6 +1,6 @@
 //! What the kernel of a node does by itself: it answers for a paused program, resolves names, and wakes sleepers.
 
-use super::commands::{calm, server, with};
+use super::commands::{calm, server};
 use super::*;
 
 fn perl(name: &str, script: &str) -> Value {
@@ -53,10 +53,7 @@ fn a_step_of_the_wall_clock_ends_a_sleep_until_a_time_of_that_clock() {
 fn a_thread_rests_at_a_call_that_is_passed_on_to_linux() {
     let server = json!({ "name": "db", "command": ["{here}/gap"], "ready_when_prints": "^ready", "never_prints": ["^panic"] });
     let folder = Folder::with_commands(json!([server]), &[]);
-    folder.write("gap.c", include_str!("gap_at_munmap.c"));
-    let mut compiler = std::process::Command::new("cc");
-    let compiled = compiler.args(["gap.c", "-o", "gap"]).current_dir(folder.path()).status();
-    assert!(compiled.unwrap().success());
+    folder.compile(include_str!("gap_at_munmap.c"), &["-o", "gap"]);
     let rests =
         json!({ "at": "0s", "for": "1s", "every": "1001ms", "thread_rests": { "target": "db-0" } });
     let scenario =

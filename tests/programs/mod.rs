@@ -13,7 +13,7 @@ mod root_folders;
 mod service;
 mod verdicts;
 
-use crate::fixtures::{Folder, in_one_row};
+use crate::fixtures::{Folder, in_one_row, with};
 use crate::process;
 use serde_json::{Value, json};
 use std::fs;
@@ -65,6 +65,14 @@ impl Folder {
         let (found, stdout, stderr) = process::run(&mut command);
         assert_eq!(found, Some(code), "{stdout}{stderr}");
         Printed { stdout, stderr }
+    }
+
+    /// Compiles a program in C, with these further options of `cc`.
+    fn compile(&self, source: &str, options: &[&str]) {
+        self.write("main.c", source);
+        let mut compiler = std::process::Command::new("cc");
+        compiler.arg("main.c").args(options).current_dir(self.path());
+        assert!(compiler.status().unwrap().success());
     }
 
     /// Returns the path of the only entry of a folder.

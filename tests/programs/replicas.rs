@@ -2,15 +2,11 @@
 
 use super::{Folder, assert_has};
 use serde_json::json;
-use std::process::Command;
 
 /// Takes the arguments of `replicated_set.c` for the servers and for the clients.
 fn replicated_set(replica: &str, client: &str) -> Folder {
     let folder = Folder::new();
-    folder.write("set.c", include_str!("replicated_set.c"));
-    let compiled =
-        Command::new("cc").args(["set.c", "-o", "set"]).current_dir(folder.path()).status();
-    assert!(compiled.unwrap().success());
+    folder.compile(include_str!("replicated_set.c"), &["-o", "set"]);
     let servers = json!({ "name": "db", "count": 2, "command": ["{here}/set", replica], "ready_when_prints": "ready" });
     let clients = json!({ "count": 2, "command": ["{here}/set", client] });
     folder.write("p.json", json!({ "version": 1, "servers": [servers], "client": clients }));

@@ -42,24 +42,16 @@ impl Folder {
         let folder = Self::new();
         make_root(&folder.join("root"));
         let script = format!("set -ex; {script}\necho ready; exec sleep 1000");
-        let mut server = json!({
+        let server = json!({
             "name": "db", "root": "root", "command": ["sh", "-c", script],
             "ready_when_prints": "^ready", "never_prints": ["^wrong"],
         });
-        server.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
-        folder.write("p.json", json!({ "version": 1, "servers": [server] }));
+        folder.write("p.json", json!({ "version": 1, "servers": [with(server, fields)] }));
         let faults = json!([{ "at": "1s", "for": "1s", "power_loss": { "target": "db" } }]);
         let nodes = json!({ "nodes": 1 });
         let scenario = json!({ "version": 1, "title": "t", "system": "programs", "cluster": nodes, "faults": faults });
         folder.write("s.json", scenario);
         folder
-    }
-
-    fn compile(&self, source: &str, options: &[&str]) {
-        self.write("main.c", source);
-        let compiler =
-            Command::new("cc").arg("main.c").args(options).current_dir(self.path()).status();
-        assert!(compiler.unwrap().success());
     }
 
     fn fingerprints(&self) -> Vec<Value> {

@@ -18,10 +18,7 @@ fn with_line(line: &str) -> Folder {
 }
 
 fn with_set(fields: Value) -> Value {
-    commands::with(
-        json!({ "settings": { "recovery": "2s" }, "workload": { "name": "set" } }),
-        fields,
-    )
+    with(json!({ "settings": { "recovery": "2s" }, "workload": { "name": "set" } }), fields)
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Wrong servers that could pass in silence, and correct ones that could be blamed.
 
-use super::commands::{calm, server, with, with_leaders};
+use super::commands::{calm, one_server, server, with_leaders};
 use super::*;
 
 /// Returns a line of a script that makes a false assertion.
@@ -13,11 +13,6 @@ fn violate(message: &str) -> String {
         "echo '{}' >>$ANTITHESIS_OUTPUT_DIR/sdk.jsonl",
         json!({ "antithesis_assert": assertion })
     )
-}
-
-fn one_server(script: &str, fields: Value) -> Folder {
-    let db = with(server("db", script), json!({ "never_prints": ["^panic"] }));
-    Folder::with_commands(json!([with(db, fields)]), &[])
 }
 
 fn crash_at(time: &str) -> Value {

@@ -9,12 +9,7 @@ use interregnum_testkit::store::{Blob, Precondition, Request, RequestId, StoreMe
 type Call<M> = fn(Simulation<M>) -> Simulation<M>;
 
 fn bare() -> Simulation<Node> {
-    let script: Script = |_, input, cx| {
-        if let Input::Call { id, .. } = input {
-            cx.reply(id, 0);
-        }
-    };
-    Simulation::<Node>::new(3, move |_, _| script).invariant("true", (), |(), _| true)
+    Simulation::<Node>::new(3, |_, _| answer).invariant("true", (), |(), _| true)
 }
 
 fn with_spares(test: Simulation<Node>) -> Simulation<Node> {

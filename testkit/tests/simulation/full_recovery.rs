@@ -11,12 +11,6 @@ fn served(script: Script) -> Simulation<Node> {
         .serves_within(LIMIT)
 }
 
-fn answer(_: &mut Node, input: Input<Node>, cx: &mut Context<'_, Node>) {
-    if let Input::Call { id, .. } = input {
-        cx.reply(id, 0);
-    }
-}
-
 #[test]
 fn a_node_that_keeps_restarting_is_no_excuse() {
     // Each restart of a node keeps the others from answering for half a second.

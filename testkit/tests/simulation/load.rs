@@ -1,8 +1,10 @@
 //! The model of load, beside answers that do not come from the simulator.
 
 use super::*;
+use interregnum_sim::check::{Check, PropertyCounts, Report};
 use interregnum_sim::outcome::Outcome;
 use interregnum_sim::registry::load_scenario;
+use interregnum_sim::system::{ClientContext, ClosedLoop};
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex};
 
@@ -64,21 +66,16 @@ fn sender(nodes: u8, plan: Plan) -> Simulation<Sender> {
 /// Records the time of each event of one kind that `select` describes.
 struct Log<T>(Arc<Mutex<Vec<(T, u64)>>>, fn(&Event<'_, Sender>) -> Option<T>);
 
-impl<T: Send + 'static> interregnum_sim::check::Check<Sender> for Log<T> {
+impl<T: Send + 'static> Check<Sender> for Log<T> {
     fn interest(&self) -> EventKinds {
         EventKinds::of(EventKind::ALL)
     }
 
-    fn observe(
-        &mut self,
-        event: &Event<'_, Sender>,
-        view: View<'_, Sender>,
-        _: &mut interregnum_sim::check::Report,
-    ) {
+    fn observe(&mut self, event: &Event<'_, Sender>, view: View<'_, Sender>, _: &mut Report) {
         self.0.lock().unwrap().extend(self.1(event).map(|it| (it, view.now().0)));
     }
 
-    fn tallies(&self) -> Vec<interregnum_sim::check::PropertyCounts> {
+    fn tallies(&self) -> Vec<PropertyCounts> {
         Vec::new()
     }
 }
@@ -236,16 +233,11 @@ fn a_busy_node_is_an_m_d_1_queue_and_keeps_the_law_of_little() {
 fn a_thin_link_is_an_m_d_1_queue() {
     for (rate, wait_ns) in WAITS_OF_M_D_1 {
         let fields = json!({ "network": { "bandwidth": "8Mbit", "sizes": { "Beat": "1kB", "Echo": "1B" } } });
-        let ask = |client, cx: &mut interregnum_sim::system::ClientContext<'_, Sender>| {
+        let ask = |client, cx: &mut ClientContext<'_, Sender>| {
             cx.call(client, ProcessId::main(NodeId(0)), ());
         };
         let (pause, patience) = (Span::millis(1), Span::secs(1));
-        let clients = move || interregnum_sim::system::ClosedLoop {
-            clients: 200,
-            pause,
-            patience,
-            call: ask,
-        };
+        let clients = move || ClosedLoop { clients: 200, pause, patience, call: ask };
         let (latency_ns, _) = serve(sender(2, |_| {}).custom_clients(clients), fields, rate, rate);
         assert_within_5_percent(latency_ns - MS, wait_ns);
     }

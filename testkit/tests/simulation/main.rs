@@ -75,6 +75,17 @@ fn idle(nodes: u8) -> Simulation<Node> {
     simulation(nodes, |_, _, _| {})
 }
 
+fn answer(_: &mut Node, input: Input<Node>, cx: &mut Context<'_, Node>) {
+    if let Input::Call { id, .. } = input {
+        cx.reply(id, 0);
+    }
+}
+
+/// Returns the path of a file in the report that the message of a failure names.
+fn file_of_report(message: &str, name: &str) -> String {
+    message.split("The report: ").nth(1).unwrap().trim().replace("index.html", name)
+}
+
 #[track_caller]
 fn failure<M: Machine>(simulation: Simulation<M>, seeds: Range<u64>, parts: &[&str]) -> String {
     let panic = catch_unwind(AssertUnwindSafe(|| simulation.assert_holds(seeds))).unwrap_err();
@@ -105,7 +116,7 @@ fn a_failure_names_its_evidence_its_seed_and_files_that_repeat_it() {
         " restarts",
     ];
     let message = failure(forgetful(), 0..50, &parts);
-    let page = message.split("The report: ").nth(1).unwrap().trim();
+    let page = &file_of_report(&message, "index.html");
     assert!(fs::read_to_string(page).unwrap().contains("numbers grow"));
     let (build, _) = page.split_once("/interregnum-failures/").expect(page);
     assert!(std::env::current_exe().unwrap().starts_with(build), "{page}");
@@ -150,8 +161,7 @@ fn each_property_that_fails_in_a_step_is_violated() {
     let is_new = |(): &mut (), cluster: Cluster<'_, Node>| cluster.all(|node| node.number == 0);
     let twins = idle(1).invariant("first", (), is_new).invariant("second", (), is_new);
     let message = failure(twins.random_faults([]), 0..1, &["first violated"]);
-    let page = message.split("The report: ").nth(1).unwrap().trim();
-    let page = fs::read_to_string(page).unwrap();
+    let page = fs::read_to_string(file_of_report(&message, "index.html")).unwrap();
     let row = page.split("<tr").find(|row| row.contains(">second<")).unwrap();
     assert!(row.contains("violated"), "{row}");
 }
@@ -209,8 +219,7 @@ fn assertions_after_a_crash_in_the_same_step_do_not_count() {
     let mut crash = Fault::crash(Target::All).at(Span::millis(50)).lasting(Span::millis(50));
     let parts = ["`always: not three` violated", "INTERREGNUM_SCENARIO="];
     let message = failure(simulation(1, script).random_faults([]), 0..1, &parts);
-    let reduced =
-        message.split("The report: ").nth(1).unwrap().trim().replace("index.html", "reduced.json");
+    let reduced = file_of_report(&message, "reduced.json");
     failure(simulation(1, script).scenario_file(reduced), 0..0, &parts[..1]);
     crash.kind = FaultKind::Crash(Crash { target: Target::All, after_effects: Some(1) });
     simulation(1, script).faults([crash.clone()]).assert_holds(0..5);

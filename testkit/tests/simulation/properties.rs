@@ -15,12 +15,7 @@ fn a_property_that_never_applies_fails_the_test() {
     failure(from_tick(u64::MAX), 0..20, &parts);
     failure(idle(1).invariant("no", (), |(), _| Some(Err("a reason"))), 0..1, &["a reason"]);
 
-    let answers: Script = |_, input, cx| {
-        if let Input::Call { id, .. } = input {
-            cx.reply(id, 0);
-        }
-    };
-    let replies = simulation(1, answers).clients(1, |_| ());
+    let replies = simulation(1, answer).clients(1, |_| ());
     let never = replies.reply_invariant("odd", (), |(), (), reply| (*reply > 0).then_some(true));
     failure(never, 0..20, &["exercised `odd`"]);
 }

@@ -186,8 +186,7 @@ fn a_failure_after_a_script_is_reduced_and_repeated() {
     let parts =
         ["`stays high` violated", "The script `grow old` drove the run until 20s.", "to 2 faults"];
     let message = failure(scripted(), 0..50, &parts);
-    let page = message.split("The report: ").nth(1).unwrap().trim();
-    let reduced = page.replace("index.html", "reduced.json");
+    let reduced = file_of_report(&message, "reduced.json");
     failure(scripted().scenario_file(&reduced), 0..0, &parts[..1]);
     failure(test().scenario_file(&reduced), 0..0, &["`node` has no script `grow old`"]);
 }

@@ -116,14 +116,9 @@ fn only_a_client_that_gives_up_its_write_sees_a_stale_read_during_an_outage() {
 #[test]
 fn a_cluster_that_serves_only_reads_has_not_recovered_fully() {
     let test = || {
-        Simulation::<Replica>::new(1, |_, nodes| Config {
-            nodes,
-            timeout: Span::millis(100),
-            view: 1,
-        })
-        .clients(2, |turn| if turn.client == 0 { Request::Write } else { Request::Read })
-        .reply_invariant("replies are right", (), |(), _, is_right| *is_right)
-        .recovers_fully(Span::secs(10))
+        replicas(1)
+            .clients(2, |turn| if turn.client == 0 { Request::Write } else { Request::Read })
+            .recovers_fully(Span::secs(10))
     };
     let verdict = |test: Simulation<Replica>, mutant: Option<&str>| {
         let crash = json!({ "at": "1s", "for": "10ms", "crash": { "target": "all" } });

@@ -12,8 +12,6 @@ use std::sync::Arc;
 use tokio::net::TcpSocket;
 use tokio::time::Instant;
 
-const SECOND: Span = Span::secs(1);
-
 async fn echo() -> io::Result<()> {
     let listener = TcpListener::bind("[::]:7").await?;
     loop {

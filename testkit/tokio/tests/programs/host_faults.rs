@@ -5,7 +5,6 @@ use std::net::SocketAddr;
 use tokio::net::lookup_host;
 use tokio::time::Instant;
 
-const SECOND: Span = Span::secs(1);
 const PATIENCE: Duration = Duration::from_millis(200);
 
 /// Requires that the test fails with its planted bug, and that the faults of the reduced run are described like this.

@@ -35,9 +35,19 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
 use tokio::time::timeout;
 
+const SECOND: Span = Span::secs(1);
+
 /// The nodes show what they have seen.
 type Seen = Vec<String>;
 type Test = Simulation<Tokio<Seen>>;
+
+struct OnDrop(fn());
+
+impl Drop for OnDrop {
+    fn drop(&mut self) {
+        self.0();
+    }
+}
 
 fn see(node: Node<Seen>, value: impl std::fmt::Debug) {
     node.show(|seen| seen.push(format!("{value:?}")));

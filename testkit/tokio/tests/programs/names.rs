@@ -8,8 +8,6 @@ use nix::unistd::gethostname;
 use std::net::ToSocketAddrs;
 use tokio::net::lookup_host;
 
-const SECOND: Span = Span::secs(1);
-
 #[test]
 fn look_ups_fail_only_while_a_node_is_cut_off_from_all_others() {
     let main = async |node: Node<Seen>| {

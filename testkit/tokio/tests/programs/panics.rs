@@ -26,14 +26,6 @@ fn threads_and_tasks_without_spans_may_catch_their_own_panics() {
     });
 }
 
-struct OnDrop(fn());
-
-impl Drop for OnDrop {
-    fn drop(&mut self) {
-        self.0();
-    }
-}
-
 #[test]
 fn a_caught_panic_does_not_hide_the_one_that_ends_a_thread() {
     let work = || {

@@ -74,14 +74,8 @@ fn many_runs_leak_nothing() {
     // Other tests of this process have threads, too.
     if std::env::var("ALONE").is_err() {
         let mut command = std::process::Command::new(std::env::current_exe().unwrap());
-        assert!(
-            command
-                .args(["--ignored", "leak_nothing", "--nocapture"])
-                .env("ALONE", "1")
-                .status()
-                .unwrap()
-                .success()
-        );
+        command.args(["--ignored", "leak_nothing", "--nocapture"]).env("ALONE", "1");
+        assert!(command.status().unwrap().success());
     } else {
         let runs = prepared(Tokio::nodes(2, restless).lasting(Span::secs(1)));
         let [before, after] = [0..500, 500..10_500].map(|seeds| {
@@ -89,18 +83,10 @@ fn many_runs_leak_nothing() {
                 drop(runs.run(seed));
             }
             std::thread::sleep(Duration::from_millis(200));
-            let pages = std::fs::read_to_string("/proc/self/statm")
-                .unwrap()
-                .split(' ')
-                .nth(1)
-                .unwrap()
-                .parse::<u64>()
-                .unwrap();
-            (
-                ["task", "fd"]
-                    .map(|it| std::fs::read_dir(format!("/proc/self/{it}")).unwrap().count()),
-                pages,
-            )
+            let sizes = std::fs::read_to_string("/proc/self/statm").unwrap();
+            let pages: u64 = sizes.split(' ').nth(1).unwrap().parse().unwrap();
+            let count = |name| std::fs::read_dir(format!("/proc/self/{name}")).unwrap().count();
+            (["task", "fd"].map(count), pages)
         });
         println!("threads, descriptors and pages: {before:?} and then {after:?}");
         assert!(after.0 == before.0 && after.1 < before.1 + 500);

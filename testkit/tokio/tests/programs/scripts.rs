@@ -4,8 +4,6 @@ use super::*;
 
 static NUMBERS: Mailbox<u32> = Mailbox::new("numbers");
 
-const SECOND: Span = Span::secs(1);
-
 #[test]
 fn a_script_chooses_the_messages_of_a_mailbox_by_their_values() {
     let main = async |node: Node<Seen>| {

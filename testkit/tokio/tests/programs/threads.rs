@@ -105,12 +105,6 @@ fn a_crash_runs_no_destructor() {
 
 #[test]
 fn destructors_that_panic_twice_or_wait_for_ever_harm_no_test() {
-    struct Guard(fn());
-    impl Drop for Guard {
-        fn drop(&mut self) {
-            self.0()
-        }
-    }
     let destructors: [fn(); 3] = [
         || panic!("the owner never ends"),
         || {
@@ -121,7 +115,7 @@ fn destructors_that_panic_twice_or_wait_for_ever_harm_no_test() {
     ];
     for destructor in destructors {
         let main = move |node| async move {
-            let _guards = [Guard(destructor), Guard(destructor)];
+            let _guards = [OnDrop(destructor), OnDrop(destructor)];
             see(node, ());
             std::future::pending::<()>().await
         };
@@ -141,13 +135,7 @@ fn the_destructors_of_thread_locals_run_in_the_node() {
     });
 
     const FILE: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/never-flushed");
-    struct Flush;
-    impl Drop for Flush {
-        fn drop(&mut self) {
-            _ = std::fs::write(FILE, "x");
-        }
-    }
-    thread_local!(static BUFFER: Flush = const { Flush });
+    thread_local!(static BUFFER: OnDrop = const { OnDrop(|| _ = std::fs::write(FILE, "x")) });
     let in_job = async |_| drop(spawn_blocking(|| BUFFER.with(|_| ())));
     failure(seeing(1, in_job, &["never"]), &["changes the real file"]);
     seeing(1, async |_| BUFFER.with(|_| ()), &[]).assert_holds(0..2);
