@@ -1,7 +1,7 @@
 //! The settings that a test declares, so that scenario files, comparisons and seeds can vary them.
 
 use crate::simulation::Simulation;
-use interregnum_core::{Machine, Span};
+use interregnum_core::{Machine, Mixed, Span};
 use interregnum_sim::scenario::Scenario;
 use interregnum_sim::system::extra_setting::{ExtraSetting, SettingValues};
 use std::ops::RangeInclusive;
@@ -129,5 +129,22 @@ impl<M: Machine> Simulation<M> {
         self.settings.declared.push(ExtraSetting { name, about, values });
         self.settings.setters.push(Box::new(move |config, it| set(config, T::from_number(it))));
         self
+    }
+}
+
+impl<M: Machine> Simulation<Mixed<M>> {
+    /// Like [`Self::setting`], for the nodes that run the machine `K`.
+    #[track_caller]
+    pub fn setting_of<K: Machine, T: SettingValue>(
+        self,
+        name: &'static str,
+        range: RangeInclusive<T>,
+        set: impl Fn(&mut K::Config, T) + Send + Sync + 'static,
+    ) -> Self {
+        self.setting(name, range, move |config, value| {
+            if let Some(config) = config.of_mut::<K>() {
+                set(config, value);
+            }
+        })
     }
 }
