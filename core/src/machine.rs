@@ -410,6 +410,17 @@ impl AddressChanges {
 }
 
 /// The services that a host offers to a machine during a step. The trait is object safe.
+///
+/// Tests say something about production only if the host keeps these promises of the simulator:
+///
+/// - Effects are carried out in their order. No input arrives in the middle of a step.
+/// - A message may be lost, late or duplicated, but never changed. Its `from` is true.
+/// - A timer fires at most once, and never before its window. A new `Arm` of the same timer replaces the old one.
+/// - A `Sync` ends with `Input::Disk` and its ticket. It says `Synced` only once all earlier changes of its volume are durable.
+/// - The image for `boot` has each synced record. A record that may be torn needs a checksum, and is `Damaged` if that is wrong.
+/// - Each `CallId` arrives at most once.
+/// - [`Self::life`] grows with each start of the node, so it must be durable.
+/// - After `Halt`, the node takes no further step until it starts anew.
 pub trait Host<M: Machine> {
     /// Returns the node's monotonic clock. Its rate has an error. It may jump forward after a pause, and two readings
     /// within one step may differ.

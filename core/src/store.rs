@@ -19,10 +19,16 @@ pub mod faults {
     /// The client library repeats a write that has happened. The caller sees only the second result.
     pub const HIDDEN_RETRY: &str = "hidden-retry";
     /// An object "already exists", although none does.
+    ///
+    /// It stands for the HTTP status 409 of S3, which the real client of `object_store` reports as "already exists". That client
+    /// first retries the request, but older releases such as 0.12.5 do not.
     pub const CONFLICT: &str = "conflict";
     /// The request is carried out at once, and answered much later.
     pub const SLOW_ANSWER: &str = "slow-answer";
     /// A write without a condition succeeds at its second attempt, and the first one arrives afterwards.
+    ///
+    /// It hits only puts and copies, and stands for a client library that retries after a timeout. The first attempt overwrites
+    /// anything that was written to the object after the second one.
     pub const LATE_COPY: &str = "late-copy";
     /// All of them.
     pub const ALL: [&str; 7] =
@@ -30,7 +36,10 @@ pub mod faults {
 }
 
 /// Names a request by the life of its sender and a count. A request that arrives again gets its first answer again, as TCP would
-/// have it. So a new attempt needs a new id. After a minute, the store may have forgotten the answer, and then says `Unknown`.
+/// have it. So a new attempt needs a new id.
+///
+/// A machine builds it as `RequestId(cx.life(), count)`, with a counter of its own. Beyond 8 MiB, the store forgets answers that
+/// are more than a minute old, and answers their duplicates with `Unknown`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, StableHash)]
 pub struct RequestId(pub Life, pub u32);
 

@@ -33,6 +33,7 @@ impl<M: Machine> Simulation<M> {
     ///
     /// `committed` returns the newest members of which a node knows that they need no earlier ones. They come with a number
     /// that is higher for later members, such as the index of their entry in a log.
+    /// While the old and the new members both vote, as in Raft's joint configuration, it returns the old members.
     ///
     /// `change_call` returns the call for a change, or `None` if the protocol cannot make it. All present and wanted members get
     /// this call again and again. It must have no effect once the members differ from `from`, and needs no reply.
@@ -64,6 +65,8 @@ impl<M: Machine> Simulation<M> {
 
     /// Lists changes. It needs [`Self::members`]. There are no random changes besides, unless [`Self::random_changes`]
     /// asks for them.
+    ///
+    /// For example, `MemberChange::at(time).adding(1).removing("leader")` replaces the leader with a spare.
     pub fn changes(mut self, changes: impl IntoIterator<Item = MemberChange>) -> Self {
         self.requests.changes.get_or_insert_default().extend(changes);
         self

@@ -163,7 +163,11 @@ impl<M: Machine> ScriptedRun<'_, M> {
 /// # Messages
 impl<M: Machine> ScriptedRun<'_, M> {
     /// Keeps each message for which `test` is true from its receiver, even if it is already on its way. On ordered links, the
-    /// later messages wait behind it. A message that already waits at a paused node is not held. The end of the script releases all messages.
+    /// later messages wait behind it. A message that already waits at a paused node is not held, so begin the hold before the
+    /// pause. The end of the script releases all messages.
+    ///
+    /// In a tokio test, `sent.message.get::<T>()` returns the value in a message of a `Mailbox`. Choose the packets of sockets
+    /// by their nodes.
     pub fn hold(&mut self, test: impl Fn(Sent<'_, M::Message>) -> bool + 'static) -> Hold {
         self.stage.0.hold(Box::new(move |sent| test(sent.map(Erased::typed))))
     }
@@ -188,7 +192,7 @@ impl<M: Machine> ScriptedRun<'_, M> {
 /// # Faults
 impl<M: Machine> ScriptedRun<'_, M> {
     /// Begins a fault now. It lasts until [`Self::end`], or for the time of its `lasting`, or else until the calm phase. If no
-    /// node matches its target, the script gives up.
+    /// node matches its target, the script gives up. A `Fault::clog` needs `lasting`.
     pub fn begin(&mut self, fault: Fault) -> BegunFault {
         self.drive(|stage| stage.begin(fault))
     }
@@ -202,11 +206,13 @@ impl<M: Machine> ScriptedRun<'_, M> {
 /// # Clients
 impl<M: Machine> ScriptedRun<'_, M> {
     /// Sends a call to a node, once. All properties see it, as the call of a new client with a number from 1001.
+    /// A script can make 9,000 calls.
     pub fn call(&mut self, to: NodeId, call: M::Call) -> CallId {
         self.drive(|stage| stage.call(ProcessId::main(to), Erased::new(call)))
     }
 
     /// Returns the first reply to a [call](Self::call), if one has arrived.
+    /// To wait for it, write `run.until(timeout, |run| run.reply(call))?`.
     #[must_use]
     pub fn reply(&self, call: CallId) -> Option<M::Reply> {
         self.stage.0.reply(call).map(Erased::typed).cloned()

@@ -533,6 +533,9 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
 
     /// Requires that the replies are those of a single copy, which begins with `initial` and handles one call at a time with
     /// `apply`. A call that a client repeats may take effect twice, and only the reply to its last attempt is judged.
+    /// If your nodes execute a repeated request only once, `apply` must do the same.
+    ///
+    /// Write each value only once, so that a read shows which write it saw. [`Turn::id`] is such a value.
     pub fn linearizable<S: MachineData + Ord>(
         self,
         initial: S,
@@ -659,12 +662,16 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
 
     /// Lets the test go on after a failure, and report each different one. A failure is known if its description contains one
     /// of these texts, or its property has that name. It then does not fail the test, but each text must occur.
+    ///
+    /// The name of a property also accepts any new bug that violates it. To accept only one bug, let the property return a
+    /// `Result`, and list the text of its error.
     pub fn known_failures(mut self, texts: impl IntoIterator<Item = &'static str>) -> Self {
         self.known_failures.get_or_insert_default().extend(texts);
         self
     }
 
     /// Declares a name of `Context::sometimes`, so that the test also fails if no run reaches that code.
+    /// A test without random faults requires only the declared names.
     pub fn sometimes(self, name: &str) -> Self {
         self.declare(Property::of_assertion(Assertion::Sometimes, name))
     }
@@ -736,6 +743,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
 impl<M: Machine> Simulation<M> {
     /// Adds clients. Each has one request at a time, and repeats it at the next node until it gets a result. In some
     /// seeds, clients are silent for a while, or give up their requests and make only [reads](Self::reads).
+    /// A client that only reads skips the writes that `call` returns.
     pub fn clients(
         self,
         count: u32,
@@ -774,7 +782,7 @@ impl<M: Machine> Simulation<M> {
     }
 
     /// Sets the mean pause between a client's requests, and its wait for a reply. The defaults are 50 ms, and four of the
-    /// longest round trips with a sync.
+    /// longest round trips with a sync, which is 360 ms with the default delays.
     pub fn client_times(self, pause: Span, timeout: Span) -> Self {
         Self { client_pause: pause, client_timeout: Some(timeout), ..self }
     }

@@ -154,8 +154,8 @@ impl<'h, M: Machine> Context<'h, M> {
 
     /// Returns true at times in a run with random faults, so that the code takes a rare but legal path, such as an early snapshot.
     ///
-    /// Each seed turns on some of the names. The answer is always false in the calm phase, in a search, in a recording and on real
-    /// computers.
+    /// Each name is on in a third of the seeds, and is then true in 3, 25 or 60 % of its calls. The answer is always false in the
+    /// calm phase, late in a long wait for service, in a search, in a recording and on real computers.
     #[doc(alias = "buggify")]
     pub fn rarely(&mut self, name: &'static str) -> bool {
         self.host.rarely(name)

@@ -41,6 +41,9 @@
 //! reaches a majority and links stop changing, a leader is elected within a few rounds and stays. That also holds if
 //! links, disks or nodes are slower than the settings assume.
 //!
+//! A leader also steps down if it gets no entry chosen for about eight heartbeat rounds, or if its fastest majority is slow and
+//! a follower has a faster one. If its successors do no better, leaders change less and less often.
+//!
 //! **Differences from the literature:**
 //! - Only heartbeats grant leases, not accepts, so no log entry waits for a clock reading. While a grant is
 //!   live, the grantor promises only ballots of the lease holder, and does not run for leader itself. After a restart

@@ -22,6 +22,13 @@
 //! If a node stays away, a spare takes over its rank, the job waits, or the remaining nodes share its ranks
 //! ([`LossPolicy`]). The result does not depend on the number of nodes.
 //!
+//! A node or a link counts as slow if it makes a normal step half as long again. A link is compared with the mean of
+//! `network.delay`. A slow node loses its rank if the job can afford that, and so does one end of a slow link. A node that
+//! keeps losing its place waits four times as long each time.
+//!
+//! A running job changes its nodes if a clearly better choice has existed for the time `Settings::recovery`, or if a worker is
+//! asked to stop. It first saves a checkpoint, so no step is lost unless that checkpoint comes too late.
+//!
 //! The service on the log's leader directs the recovery. Or the services elect a director: a *role* "fault management"
 //! decides which of them it is ([`Config::with_roles`]). A change of the director in the middle of a recovery does no
 //! harm, because the log accepts only one of two epochs, and

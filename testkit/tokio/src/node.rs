@@ -46,6 +46,9 @@ impl<S: Shown, C: MachineData, R: MachineData> Node<S, C, R> {
 
     /// Reads or changes the state that properties see, and whose changes explain a failure.
     ///
+    /// At each start of the node, the state begins with its default value. In a property, `Instant::now` and `SystemTime::now`
+    /// read the clocks of the node that is being judged, or that the property has last taken from `cluster`.
+    ///
     /// # Panics
     /// If `change` calls this method again.
     ///

@@ -42,6 +42,17 @@ const HEADERS: [Attribute; 6] = {
 impl<S: Shown, C: MachineData, R: MachineData> Node<S, C, R> {
     /// Returns a client of the test's object store.
     ///
+    /// It imitates the real S3 client of `object_store`:
+    ///
+    /// - `put_opts` and `put_multipart_opts` turn the keys of an object's metadata into lower case. A state machine, in contrast,
+    ///   gets back those keys exactly as it has sent them.
+    /// - `get_opts` returns the bytes in chunks of at most 64 KiB, and a chunk can end anywhere. The bucket has no versions, so
+    ///   any `version` other than `"null"` gives `Error::Generic`.
+    /// - `delete_stream` deletes up to 1,000 keys in one batch, in any order. A single key can fail, and so can the whole batch.
+    ///   For a failed batch, the stream yields **one error for all of its keys**, so you cannot pair results with keys. After an
+    ///   error, any of the keys may have been deleted.
+    /// - `list_with_delimiter` counts a folder as one entry of a page, however many objects the folder holds.
+    ///
     /// # Panics
     /// If the test has none.
     #[must_use]
