@@ -28,6 +28,14 @@ pub(crate) enum Subcommand {
     /// Run the service of a node
     Serve(ServeArgs),
     /// Wait for a role, and run a program while it has the role
+    ///
+    /// SIGTERM is passed on to all processes of the program. The first process may take as long as it needs to end. The other
+    /// processes then have one grace period before they get SIGKILL.
+    ///
+    /// SIGINT and SIGQUIT are passed on to the first process only. If that process then ends, the other processes get SIGTERM,
+    /// and SIGKILL after the grace period. SIGHUP, SIGUSR1 and SIGUSR2 are passed on to the first process only.
+    ///
+    /// While the command waits for the role, it exits on SIGTERM, SIGINT, SIGQUIT or SIGHUP.
     #[command(after_help = LEAD_HELP)]
     Lead(LeadArgs),
     /// Show the nodes and the leader of each role; exits with 1 without a majority
@@ -37,6 +45,12 @@ pub(crate) enum Subcommand {
     /// Stop the program that leads a role, and start the one that waits on another node
     Move(MoveArgs),
     /// Stop all programs of a node, and start none there until --undo; the node may be down
+    ///
+    /// If the node is down, the other nodes store the order, and the command waits until the node's term is over. When the node
+    /// returns, it starts no program until a majority of the members has told it their orders.
+    ///
+    /// The nodes store --undo in the same way. Of two orders for one node, the later one holds, unless the command warns that
+    /// no majority has stored it. Orders remain in force after `regent init --again`.
     Drain(DrainArgs),
     /// Add, remove or replace nodes while the programs keep running; without a list, print the members
     #[command(after_help = MEMBERS_HELP)]
@@ -133,7 +147,7 @@ pub(crate) struct LeadArgs {
     /// The name of the role, at most 32 bytes
     #[arg(value_parser = parse_role)]
     pub(crate) role: RoleName,
-    /// Exit with 75 if another program has the role, or after one term without a majority
+    /// Exit with 75 if another program has the role or the node is drained, or after one term without a majority
     #[arg(long = "try")]
     pub(crate) only_try: bool,
     /// Exit with 75 if the program has not started after this time
@@ -146,6 +160,9 @@ pub(crate) struct LeadArgs {
     #[arg(long)]
     pub(crate) once: bool,
     /// Keep the role until this time after the program's start, so that a job from cron runs on only one node
+    ///
+    /// The role is kept even if the job fails. Choose more than the term plus the largest difference between the job's start
+    /// times on the nodes, and less than the time between two scheduled runs.
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     pub(crate) hold: Option<Span>,
     /// Exit with 69 if the program would get no cgroup

@@ -50,6 +50,7 @@ pub struct Load {
     #[schemars(range(max = 100))]
     pub clients: u32,
     /// The mean time between a reply and the next request of its client.
+    /// For servers, each seed varies that pace during the faults.
     pub pause: Duration,
     /// The time after which a client gives up. The outcome of its request is then unknown.
     pub timeout: Duration,
@@ -65,6 +66,7 @@ pub struct Load {
     #[schemars(extend("x-only-in" = ["broadcast", "set"]))]
     pub fail_on_dirty_reads: bool,
     /// The isolation that the store promises, for `txn-list-append`.
+    /// The default is `model` of the programs file, if that has one.
     #[schemars(extend("x-only-in" = ["txn-list-append"]))]
     pub model: IsolationModel,
     /// The most steps of a transaction, for `txn-list-append`.

@@ -35,6 +35,20 @@ pub(crate) const MAX_START_TIME: Span = Span::secs(60);
 /// If the program exits or is killed by a signal, the run fails, unless [`Self::restarted`] or [`Self::may_finish`] allows it.
 /// A program that ends after a fault has failed one of its calls or damaged data that it has read is restarted, too.
 ///
+/// # Coming from a programs file
+/// Most fields are methods with the same name, or with its singular. There is no `{here}`. These are the other exceptions:
+///
+/// | field | in Rust |
+/// | --- | --- |
+/// | `name`, `count` | the arguments of the test's method `program_kind` |
+/// | `needs` | the test's methods `needs` and `needs_among`; the default is a majority |
+/// | `command`, `prepare` | [`Self::new`], [`Self::args`], [`Self::prepared_by`] |
+/// | the fields of `roles` | [`Self::role`], and the other methods with `role` in their names |
+/// | `upgrade` | `upgraded_in_life(2, program)` |
+/// | `commands` of the file, `ends_within` | [`Self::of_commands`], [`Self::commands_end_within`] |
+/// | `"spared_from": "all"` | [`Self::spared_from_all`] |
+/// | `known_failures` | the test's method `known_failures`, which takes plain texts; each of them must occur |
+///
 /// # Panics
 /// The methods panic if a placeholder or a regular expression has a mistake.
 ///

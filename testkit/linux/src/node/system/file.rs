@@ -45,6 +45,7 @@ pub(super) struct ProgramsFile {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) needs: Vec<SharedNeed>,
     /// Regular expressions for the messages of failures. A run with such a failure is inconclusive, and is not reduced.
+    /// They are also matched against the lines of the failed program's last second.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) known_failures: Vec<String>,
 }
@@ -202,6 +203,7 @@ with_program_fields! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub(super) spared_from: Option<SparedFrom>,
         /// Patterns of files that a power failure never damages, such as `data/VERSION`.
+        /// A folder stands for all its files. Creating or renaming such a file also makes all earlier changes of names durable.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub(super) durable_files: Vec<String>,
         /// Commands that run on these nodes, beside their files.
@@ -283,6 +285,7 @@ pub(super) struct Variant {
 #[serde(deny_unknown_fields)]
 pub(super) struct RoleLines {
     /// A regular expression for the line with which the role begins.
+    /// A line that also matches `ends` ends the role.
     pub(super) begins: String,
     /// A regular expression for the line with which it ends. It also ends when the program does. Only a role with
     /// `expires_after` can do without it.
@@ -293,9 +296,13 @@ pub(super) struct RoleLines {
     pub(super) expires_after: Option<Duration>,
     /// True if no two nodes may take the role with the same text in the first group of `begins`. Without a group, no two running
     /// nodes may have it at once.
+    /// A paused node cannot print that it has lost its role, so it does not count. After the pause, it is excused for at most as
+    /// long again as the pause has lasted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) unique: bool,
     /// The time for which two nodes may have a unique role without a group at once.
+    /// A renewal does not begin this time again. A node renews its role if it takes it back within `expires_after` or a tenth of
+    /// `overlap`, whichever is longer, and at most within `overlap`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) overlap: Option<Duration>,
     /// The time after the faults within which a node must have the role. With `recovers_fully`, it also holds while the faults
