@@ -14,14 +14,14 @@ use std::path::PathBuf;
 #[derive(Debug, ClapArgs)]
 #[command(group = ArgGroup::new("budget").args(["time", "seeds"]).required(true))]
 pub(crate) struct FuzzArgs {
-    /// Scenario files. A folder stands for every `*.json` file in it, at any depth. Scenarios that expect a failure are
-    /// left out.
+    /// Scenario files. A folder stands for every `*.json` file in it, at any depth. Scenarios that expect a failure are left
+    /// out, and so are those with `choices`.
     #[arg(required_unless_present_any = ["workload", "programs"], value_name = "FILE|DIR")]
     pub(crate) paths: Vec<PathBuf>,
     #[command(flatten)]
     pub(crate) without_file: WorkloadArgs,
-    /// Run for this long: 10m, 2h. After one seed of each scenario, those with random faults (`chaos`) get nine tenths
-    /// of the events, evenly among systems.
+    /// Run for this long: 10m, 2h. After one seed of each scenario, those with random faults (`chaos`) get nine tenths of the
+    /// events, evenly among systems and then among their files. Reductions may go on for another tenth of the time.
     #[arg(long = "for", value_name = "TIME")]
     pub(crate) time: Option<Duration>,
     /// Run each scenario with this many seeds, or with a range of them, counted from the first seed. The results do not
@@ -42,16 +42,20 @@ pub(crate) struct FuzzArgs {
     /// The files that real programs use. It is no option.
     #[arg(skip)]
     pub(crate) used_paths: Option<UsedPaths>,
-    /// Continue the campaign in the --out folder. If that campaign has another name, other scenarios or seeds, or
-    /// other code, a new one starts.
+    /// Continue the campaign in the --out folder, even with another budget. If that campaign has another name, shard or
+    /// --set-aside, other scenarios or seeds, or other code, a new one starts. It replaces the report, but keeps the
+    /// findings. The code has changed if this command's own file has, or a real file that a program has used, or the names in
+    /// a folder that a program has listed. The campaign's own folders do not count, nor do names that end in .log, .out or
+    /// .err.
     #[arg(long)]
     pub(crate) resume: bool,
-    /// Do not retry the finding with this id, such as A2-1f2e3d4c, and count the runs that show it as inconclusive; may
-    /// be given several times.
+    /// Do not retry the finding with this id, such as A2-1f2e3d4c, and count the runs that show it as inconclusive; may be
+    /// given several times. If those are most runs of a scenario, the campaign is inconclusive too.
     #[arg(long, value_name = "ID")]
     pub(crate) set_aside: Vec<String>,
-    /// Run only shard K of N, counted from 0, so that N machines can share a campaign. `auto/N` reads K from the
-    /// variables of Slurm arrays, Kubernetes indexed jobs and CI systems.
+    /// Run only shard K of N, counted from 0, so that N machines can share a campaign. `auto/N` reads K from the first of
+    /// these variables that is set: `SLURM_ARRAY_TASK_ID`, `JOB_COMPLETION_INDEX`, `CI_NODE_INDEX`, `CIRCLE_NODE_INDEX`,
+    /// `BUILDKITE_PARALLEL_JOB`, `AWS_BATCH_JOB_ARRAY_INDEX`, `PBS_ARRAY_INDEX`, `SGE_TASK_ID`.
     #[arg(long, value_name = "K/N", value_parser = parse_shard)]
     pub(crate) shard: Option<ShardChoice>,
     /// The number of runs at the same time. Default: one for each processor.

@@ -206,12 +206,13 @@ pub(crate) enum ResultFormat {
 /// The formats of traces.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum TraceFormat {
-    /// One line of text for each event, then the result.
+    /// One line of text for each event, then the result. Each value is cut after 1,000 characters.
     #[default]
     Human,
     /// One JSON object for each event, then one for the result.
     Json,
-    /// Chrome trace events, for Perfetto and similar viewers. Without the result.
+    /// Chrome trace events, for Perfetto and similar viewers. Without the result. Simultaneous events are moved apart by 1 ns
+    /// each, so that their arrows stay apart.
     Chrome,
     /// A log with vector clocks, for ShiViz. Without the result.
     Shiviz,
@@ -276,11 +277,13 @@ pub(crate) struct JudgeArgs {
 
 #[derive(Debug, ClapArgs)]
 pub(crate) struct CompareArgs {
-    /// Scenario files, one for each row; a folder stands for every `*.json` file in it. The first file sets the
-    /// cluster, the network and the faults. From the others only the system, its settings and its clients are used.
+    /// Scenario files, one for each row; a folder stands for every `*.json` file in it. The first file sets the cluster, the
+    /// network and the faults. From the others only the system, its settings and its clients are used. If all files agree in
+    /// those three, each row keeps its own cluster, network and faults.
     #[arg(required = true, value_name = "FILE|DIR")]
     pub(crate) paths: Vec<PathBuf>,
-    /// Compare values of any field of a single scenario: settings.checkpoint_every=5,10,20 or cluster.nodes=3,5.
+    /// Compare values of any field of a single scenario: settings.checkpoint_every=5,10,20 or cluster.nodes=3,5 or
+    /// `faults[0].for=1s,5s`.
     #[arg(long, value_name = "FIELD=VALUE,...")]
     pub(crate) over: Option<SettingValues>,
     /// A number of seeds, or a range without its end. Each seed gives another list of faults.
@@ -426,7 +429,8 @@ pub(crate) struct ReportArgs {
     /// Write the documents into this folder. Default: the folder of the results.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
-    /// Begin the report of `run` with the changes since the results in this folder.
+    /// Begin the report of `run` with the changes since the results in this folder. The changes are not stored, so they need
+    /// this option again.
     #[arg(long, value_name = "DIR")]
     pub(crate) baseline: Option<PathBuf>,
     /// Leave out the shards to which `fuzz --campaign` has not given this name. They count as missing.

@@ -10,7 +10,8 @@ pub(crate) struct NewArgs {
     #[arg(value_name = "FOLDER")]
     pub(crate) path: PathBuf,
     /// The source of Interregnum that a crate depends on, and that the workflows install: a folder or the URL of a git
-    /// repository. With a URL, they work on any computer. Default: the folder from which this command was built.
+    /// repository. With a URL, they work on any computer. Default: the folder from which this command was built. The
+    /// workflows then install from the origin of that clone.
     #[arg(long, value_name = "DIR|URL")]
     pub(crate) source: Option<String>,
     /// The protocol or the example to begin with.

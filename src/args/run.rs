@@ -24,7 +24,8 @@ pub(crate) struct RunArgs {
     /// The number of runs at the same time. Default: one for each processor.
     #[arg(long, short, value_name = "N", value_parser = parse_jobs)]
     pub(crate) jobs: Option<u16>,
-    /// Make each run twice, and fail if the two differ.
+    /// Make each run twice, and fail if the two differ. By default, only each failed run and every 16th run of a range are
+    /// repeated.
     #[arg(long)]
     pub(crate) verify: bool,
     /// Make a scenario inconclusive if one of its `sometimes` assertions is true in none of its runs.
@@ -34,16 +35,17 @@ pub(crate) struct RunArgs {
     /// failed runs into its subfolders.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
-    /// Compare with the results that an earlier `--out` has written into this folder, and begin the report with the changes. The
-    /// exit code stays the same.
+    /// Compare with the results that an earlier `--out` has written into this folder, and begin the report with the changes.
+    /// The exit code stays the same. The folder may be that of --out. If it cannot be read, the report says so. With --format
+    /// json or junit, the changes go to standard error.
     #[arg(long, value_name = "DIR")]
     pub(crate) baseline: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) reduction: ReductionArgs,
     #[command(flatten)]
     pub(crate) output: OutputArgs,
-    /// Print the whole story, the tables of properties and faults, and more steps of a failure. Of three or more
-    /// scenarios, list each one.
+    /// Print up to 300 moments of the story, the tables of properties and faults, and more steps of a failure. Of three or
+    /// more scenarios, list each one.
     #[arg(long, short, conflicts_with = "quiet")]
     pub(crate) verbose: bool,
 }

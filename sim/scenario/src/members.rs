@@ -14,13 +14,15 @@ use serde_json::{Map, json};
 pub struct Members {
     /// The number of nodes that run from the start, but are no members yet. They are the last ones of `among`.
     pub spares: u8,
-    /// The nodes that are members or spares, if only one kind of nodes changes its members. By default, all nodes.
+    /// The nodes that are members or spares, if only one kind of nodes changes its members. By default, all nodes. A file
+    /// inherits this field and `spares` from its test.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub among: Option<Vec<u8>>,
     /// The changes to make. Unless it is `optional`, one without an effect makes the run inconclusive.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<MemberChange>,
-    /// The number of further changes, which the seed chooses. With `chaos`, faults aim at them.
+    /// The number of further changes, which the seed chooses. Each one adds one node, removes one node, or replaces up to
+    /// three nodes. With `chaos`, faults aim at them.
     #[serde(skip_serializing_if = "is_default")]
     pub random: u8,
     /// Runs the variant of the system that can change its members, even without spares and changes. It can only be true.

@@ -82,7 +82,8 @@ impl Default for Network {
 struct NetworkInFile {
     /// The time that a message travels. Each message has its own random delay, so messages can overtake each other.
     delay: Delay,
-    /// Other delays, or a lower bandwidth, between some of `cluster.groups`. Default timeouts follow the slowest link.
+    /// Other delays, or a lower bandwidth, between some of `cluster.groups`. Default timeouts follow the slowest link. If a
+    /// link is in several entries, the first one counts. All other links have `delay`, and so have those of clients.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     between: Vec<GroupDelay>,
     /// The share of messages that are lost.

@@ -41,7 +41,9 @@ pub struct Scenario {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[doc(alias = "planted bug")]
     pub mutant: Option<String>,
-    /// The seed to use if the command names none. Files made from a run contain that run's seed.
+    /// The seed to use if the command names none. Files made from a run contain that run's seed. If this seed does not show
+    /// an expected failure, `run` tries the following ones, up to 10,000 seeds or 100,000,000 events, unless it has `--seed`
+    /// or `--seeds`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seed: Option<Seed>,
     /// The number of nodes, and named groups of them.
@@ -78,7 +80,8 @@ pub struct Scenario {
     /// Random faults. The seed determines them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub chaos: Option<Chaos>,
-    /// The names for which `rarely` is true at times. With `true`, each seed chooses some; that is the default beside `chaos`.
+    /// The names for which `rarely` is true at times. With `true`, each seed chooses some; that is the default beside
+    /// `chaos`. `false` turns all off. A run that never reaches a listed name is inconclusive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rare_paths: Option<RarePaths>,
     /// The kinds of listed faults that exceed what the system claims to survive. Properties that need not hold under
@@ -298,8 +301,8 @@ impl Default for Cluster {
 pub struct NodeSettings {
     /// The numbers of these nodes.
     pub nodes: Vec<u8>,
-    /// The time from which the settings apply; by default the beginning. A node reads its settings when it starts, so
-    /// it must restart after this time to use them.
+    /// The time from which the settings apply; by default the beginning. A node reads its settings when it starts, so it must
+    /// restart after this time to use them. If one of the nodes does not, the run is inconclusive.
     #[serde(default, skip_serializing_if = "crate::is_default")]
     pub from: Duration,
     /// The fields that differ. All other fields have the values of `settings`.
@@ -370,7 +373,8 @@ pub struct CalmPhase {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub within: Option<Duration>,
     /// The nodes that are healed, including shared disks. All others stay as the faults left them. By default, a random
-    /// choice of nodes that is large enough to serve clients.
+    /// choice of nodes that is large enough to serve clients. If the given nodes and `hub` are not enough, liveness is not
+    /// tested, and the run is normally inconclusive.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub healed: Option<Vec<u8>>,
     /// The only healed node whose links to the other healed nodes work. By default, all links between healed nodes
@@ -407,7 +411,8 @@ pub struct Expectation {
     /// The highest value of each measure or count. A run that exceeds one of them fails.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub at_most: BTreeMap<String, Amount>,
-    /// The longest outage allowed: the time in which no client is answered although enough nodes could serve.
+    /// The longest outage allowed: the time in which no client is answered although enough nodes could serve. It applies
+    /// before the calm phase. To limit an outage whatever its cause, limit the measure `longest_outage`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unserved: Option<Duration>,
 }

@@ -10,7 +10,8 @@ use serde::{Deserialize, Serialize};
 #[serde(deny_unknown_fields)]
 #[doc(alias = "nemesis")]
 pub struct Chaos {
-    /// The time during which random faults begin.
+    /// The time during which random faults begin. Choose about twenty times the longest timeout of the protocol. With a
+    /// shorter time, most faults end before that timeout expires.
     #[serde(rename = "for")]
     pub lasts: Duration,
     /// Limits the faults to what the system claims to survive, or goes beyond it.
@@ -19,10 +20,13 @@ pub struct Chaos {
     /// Decides if each seed also chooses random values for settings that the file does not give.
     #[serde(default, skip_serializing_if = "crate::is_default")]
     pub settings: ChaosSettings,
-    /// The kinds of faults to choose from. By default, all kinds that apply to the system.
+    /// The kinds of faults to choose from. By default, all kinds that apply to the system. `loss` brings `reads-only` and the
+    /// faults of the store, `duplication` brings `old-replies`, `clog` brings `withheld-replies`, and real programs also get
+    /// `tcp-reset`. None of these is added if the list names a fault of sockets, programs, the store, replies or clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kinds: Option<Vec<ChaosKind>>,
-    /// If true, faults of sockets, the store and replies occur only if `kinds` lists them.
+    /// If true, the kinds in `kinds` bring no others. Real programs then also get `command` and `thread-rests` only if these
+    /// are listed. Otherwise, commands always run, and `pause` brings `thread-rests`.
     #[serde(default, skip_serializing_if = "crate::is_default")]
     pub exact: bool,
     /// Stored findings contain this field if `"nodes": 5` or `"rate_ppm": 0` must not be drawn.

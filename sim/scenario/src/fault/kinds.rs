@@ -65,14 +65,17 @@ macro_rules! kinds {
         #[serde(deny_unknown_fields, expecting = "struct Fault")]
         #[schemars(rename = "Fault")]
         pub(crate) struct FaultInFile {
-            /// The time at which the fault begins.
+            /// The time at which the fault begins. If its target is a role without a holder, the fault waits for one, at most
+            /// for the recovery bound, and `for` counts from then.
             at: Duration,
             /// The length of the fault. By default it lasts until the calm phase, and on nodes that are not healed it
             /// never ends.
             #[serde(rename = "for", default, skip_serializing_if = "Option::is_none")]
             lasts: Option<Duration>,
-            /// An event to wait for. From `at` on, the fault waits until a process reaches this seam and then begins. A
-            /// fault of processes hits the process that reached the seam, if it is one of its targets.
+            /// An event to wait for. From `at` on, the fault waits until a process reaches this seam and then begins. A fault
+            /// of processes hits the process that reached the seam, if it is one of its targets. A power failure, or a
+            /// `pause` with `clock_stops`, hits the whole node of that process. Any other fault waits for any process, and
+            /// hits its own targets.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             when: Option<SeamTrigger>,
             /// The same as `when.reached_by`, at the place where earlier releases write it.
@@ -81,8 +84,9 @@ macro_rules! kinds {
             /// The same as `slow.per_message`, at the place where earlier releases write it.
             #[serde(default, skip_serializing)]
             per_message: Option<Duration>,
-            /// The number of this fault's random generator. Files with faults that a seed has chosen contain it. The
-            /// fault's random choices then do not depend on its place in the list, and the fault may have no effect.
+            /// The number of this fault's random generator. Files with faults that a seed has chosen contain it. The fault's
+            /// random choices then do not depend on its place in the list, and the fault may have no effect. The target
+            /// `{"fault": 0}` then refers to this number.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             dice: Option<u32>,
             /// `tolerated` limits the damaged records to those that the system can afford to lose. Files with faults
@@ -90,7 +94,8 @@ macro_rules! kinds {
             #[serde(default, skip_serializing_if = "Option::is_none")]
             limits: Option<ChaosLimits>,
             /// Repeats the fault until the calm phase: at a fixed interval such as `"10s"`, or with a mean time between
-            /// failures such as `{"mean": "1h"}`.
+            /// failures such as `{"mean": "1h"}`. Each occurrence chooses its target anew, and only the first one must have
+            /// an effect. With the target `each`, none must, because a run may be too short for one.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             every: Option<Repetition>,
             $(
@@ -191,7 +196,8 @@ kinds! {
     slow_answer "slow-answer" SlowAnswer(LinkShare) in Store,
     /// Writes to the object store succeed, and an earlier attempt arrives later.
     late_copy "late-copy" LateCopy(LinkShare) in Store,
-    /// Replies arrive again when their receiver sends a similar request.
+    /// Replies arrive again when their receiver sends a similar request. Two requests are similar if their `Debug` output has
+    /// the same enum variant, or the same number in the same field.
     old_replies "old-replies" OldReplies(LinkShare) in Replies,
     /// Replies are kept back until their receiver sends a similar request.
     withheld_replies "withheld-replies" WithheldReplies(AffectedLinks) in Replies,

@@ -39,6 +39,8 @@ pub fn seams_with(own: &[&'static str]) -> Vec<&'static str> {
 #[doc(alias = "failpoint")]
 pub struct SeamTrigger {
     /// The name of the seam: `write`, `sync`, `start`, `send`, `reply`, `first-start`, or one that the system defines.
+    /// `start` means a restart. For the starts with which the run begins, use `first-start` with `"at": "0s"`. Real programs
+    /// lack that seam, because their faults begin when they are ready.
     pub seam: String,
     /// Decides if the fault begins just before or just after the seam.
     #[serde(default)]
@@ -50,7 +52,8 @@ pub struct SeamTrigger {
     /// The longest time to wait for the seam. By default, until the calm phase.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub within: Option<Duration>,
-    /// The processes of which one must reach the seam. The fault then hits its own targets, whichever process that was.
+    /// The processes of which one must reach the seam. The fault then hits its own targets, whichever process that was. This
+    /// target is evaluated once, at the time `at`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reached_by: Option<Target>,
 }

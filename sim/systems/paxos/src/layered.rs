@@ -12,8 +12,8 @@ use interregnum_sim::system::{SlowService, Slowness};
 pub const TIMEOUTS: ExtraSetting = ExtraSetting {
     name: "timeouts",
     about: "The way in which the log adapts to slowness. With `adaptive`, its rounds grow, and a slow or stuck leader is replaced. \
-            The other values serve to judge recordings: `keeps-stuck-leader` is the behaviour of version 0.1.5, `keeps-slow-leader` \
-            that of 0.1.4, and `fixed` that of 0.1.3.",
+            The other values serve to judge recordings. With `keeps-stuck-leader`, a leader stays while a majority answers its \
+            heartbeats in time. With `keeps-slow-leader`, the rounds also wait for a slow leader. With `fixed`, nothing adapts.",
     values: SettingValues::Words(&[
         Adaptation::Full.name(),
         Adaptation::KeepsStuckLeader.name(),
