@@ -99,6 +99,10 @@ pub fn printable(c: char) -> char {
 }
 
 pub(crate) fn printable_text(text: &str) -> String {
+    // A trace has millions of lines, and nearly all are plain ASCII.
+    if text.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
+        return text.to_owned();
+    }
     text.chars().map(printable).collect()
 }
 
@@ -170,6 +174,10 @@ pub(crate) const fn highlight_text(kind: HighlightKind) -> &'static str {
 
 /// Returns the first `max_chars` characters of a text, or None if the text is not longer.
 pub(crate) fn shortened(text: &str, max_chars: usize) -> Option<&str> {
+    // Most texts are short, and their bytes need no counting.
+    if text.len() <= max_chars {
+        return None;
+    }
     text.char_indices().nth(max_chars).map(|(end, _)| &text[..end])
 }
 

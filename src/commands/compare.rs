@@ -87,11 +87,18 @@ fn named_scenarios(
                 "a comparison needs at least two scenario files, or one file and --over".to_owned()
             );
         }
-        let to_row = |(path, loaded): &(PathBuf, LoadedScenario)| NamedScenario {
-            name: path.file_stem().unwrap_or_default().to_string_lossy().into(),
-            scenario: loaded.scenario.clone(),
-        };
-        return Ok(scenarios.iter().map(to_row).collect());
+        let mut rows = Vec::new();
+        for (path, loaded) in scenarios {
+            let stem = path.file_stem().unwrap_or_default();
+            let is_shared =
+                scenarios.iter().any(|(other, _)| other != path && other.file_stem() == Some(stem));
+            let name = if is_shared { path.with_extension("") } else { stem.into() };
+            rows.push(NamedScenario {
+                name: name.display().to_string(),
+                scenario: loaded.scenario.clone(),
+            });
+        }
+        return Ok(rows);
     };
     let [(_, only)] = scenarios else {
         return Err("--over compares the values of one field in a single scenario file".to_owned());

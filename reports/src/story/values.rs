@@ -20,7 +20,9 @@ pub(crate) fn tokens(text: &str) -> impl Iterator<Item = &str> {
     let mut rest = shortened(text, MAX_READ_CHARS).unwrap_or(text);
     std::iter::from_fn(move || {
         let length = rest
-            .find(|c: char| !(c.is_alphanumeric() || "._/#-…".contains(c)))
+            .find(|c: char| {
+                !(c.is_alphanumeric() || matches!(c, '.' | '_' | '/' | '#' | '-' | '…'))
+            })
             .unwrap_or(rest.len());
         let length =
             rest[..length].trim_end_matches('.').len().max(rest.chars().next()?.len_utf8());

@@ -337,8 +337,6 @@ pub struct Measurements {
     pub outages: Vec<Outage>,
     /// The virtual time of these runs, in nanoseconds.
     pub virtual_ns: u64,
-    /// The part of this time in which outages were measured, in nanoseconds.
-    pub watched_ns: u64,
     /// The number of failovers. Of several roles, the one with most counts in each run.
     pub leaders: u64,
     /// The number of successful calls.
@@ -365,7 +363,6 @@ impl Measurements {
             until_ns: outcome.calm_began_ns(),
             ..RunMeasures::default()
         });
-        let watched_ns = if measures.has_rare_calls { 0 } else { measures.length().as_nanos() };
         let outages = measures.outages_among(&outcome.latency.outages);
         let faults = fault_times(outcome);
         let first = (outages.clone(), outcome.virtual_ns);
@@ -378,7 +375,6 @@ impl Measurements {
             cut_short: u64::from(matches!(outcome.observed, Observed::Inconclusive(_))),
             outages,
             virtual_ns: outcome.virtual_ns,
-            watched_ns,
             leaders: measures.get(FAILOVERS.name).map_or(0, |reading| reading.value),
             served: count("served"),
             messages: count("sent"),
@@ -402,7 +398,6 @@ impl Measurements {
         self.cut_short += later.cut_short;
         self.outages.extend(later.outages);
         self.virtual_ns = self.virtual_ns.saturating_add(later.virtual_ns);
-        self.watched_ns = self.watched_ns.saturating_add(later.watched_ns);
         self.leaders += later.leaders;
         self.served += later.served;
         self.messages += later.messages;
@@ -420,15 +415,6 @@ impl Measurements {
     pub const fn run_totals(&self) -> RunTotals<'_> {
         let runs = self.runs - self.failed;
         RunTotals { runs, lasted: Span::nanos(self.virtual_ns), counts: &self.counts }
-    }
-
-    /// Returns the share of the measured time of all runs in which clients were served, in parts per million. Returns
-    /// `None` if no time was measured, for example because every run failed.
-    #[must_use]
-    pub fn availability_ppm(&self) -> Option<u64> {
-        let outage_ns: u128 = self.outages.iter().map(|outage| u128::from(outage.lasted_ns)).sum();
-        let outage_ppm = (outage_ns * 1_000_000).checked_div(u128::from(self.watched_ns))?;
-        u64::try_from(1_000_000 - outage_ppm.min(1_000_000)).ok()
     }
 
     /// Returns a percentile of the lengths of outages, given in thousandths. Returns `None` if there was no outage.
@@ -487,7 +473,6 @@ mod tests {
         outcome.latency.outages = vec![outage(10, 20), outage(90, 30), outage(150, 10)];
         let measured = Measurements::of(&outcome);
         assert_eq!(measured.outages, [outage(10, 20), outage(90, 10)]);
-        assert_eq!(measured.availability_ppm(), Some(700_000));
         assert_eq!(measured.faults, [(10 * UNIT, 200 * UNIT, "fault 0: crash on {n1}".to_owned())]);
     }
 }

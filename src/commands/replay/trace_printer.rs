@@ -177,14 +177,15 @@ impl Recorder for TracePrinter<'_> {
         let fields =
             [Some(&line.kind), line.process.as_ref(), line.peer.as_ref(), Some(&line.what)];
         let mut fields = fields.into_iter().flatten();
-        let pattern = self.args.grep.as_deref().unwrap_or("");
-        if !fields.any(|field| field.contains(pattern)) {
+        if let Some(pattern) = &self.args.grep
+            && !fields.any(|field| field.contains(pattern))
+        {
             return;
         }
         self.printed_lines += 1;
         let _ = match self.args.format {
             TraceFormat::Human => {
-                self.io.print(&format!("{}\n", trace_line(self.io.style(), &line)));
+                self.io.print(&(trace_line(self.io.style(), &line) + "\n"));
                 Ok(())
             }
             TraceFormat::Json => serde_json::to_writer(&mut *self.io, &line)

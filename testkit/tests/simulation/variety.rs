@@ -268,3 +268,19 @@ fn the_number_of_ready_nodes_follows_the_size() {
         assert_eq!(outcome.counts["crashed"], nodes / 2);
     }
 }
+
+#[test]
+fn a_setting_of_one_kind_changes_the_nodes_of_that_kind() {
+    let heartbeats = |timeout: &str| {
+        let config = |_, nodes| Config { nodes, timeout: Span::millis(100), view: 1 };
+        let range = Span::millis(50)..=Span::secs(1);
+        let test = Simulation::<Replica>::of_kind("replica", 3, config)
+            .setting_of::<Replica, _>("timeout", range, |config, time| config.timeout = time)
+            .named("replica");
+        let file = json!({ "version": 1, "system": "replica", "duration": "10s", "settings": { "timeout": timeout } });
+        let registry = Registry::new().with(register(test));
+        let loaded = load_scenario(file.to_string().as_bytes(), &registry).unwrap();
+        loaded.prepared.run(1).counts["probe:heartbeat"]
+    };
+    assert!(heartbeats("100ms") > 5 * heartbeats("1s"));
+}

@@ -3,6 +3,9 @@
 //! A minute of searching gives three real servers about 25 runs. So the figure that counts is the number of bugs that 25
 //! consecutive seeds find. Tune the plan without the word `aside`, which measures the bugs that are kept for the final figure.
 //!
+//! The machines have ordered links and timeouts of about a second. They have no files, threads or printed lines, and their links
+//! do not repeat lost messages as TCP does.
+//!
 //! Arguments: the number of samples of 25 seeds, the word `aside`, and the names of systems. All are optional.
 
 #![expect(clippy::float_arithmetic, reason = "no run depends on these figures")]

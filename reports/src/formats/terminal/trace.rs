@@ -19,17 +19,17 @@ pub fn trace_header(style: TerminalStyle) -> String {
 pub fn trace_line(style: TerminalStyle, line: &TraceLine) -> String {
     let process = line.process.as_deref().unwrap_or("");
     // Padding comes before colours, because it must not count colour codes.
-    let event = format!("{:>8}", line.event);
-    let time = format!("{:>14}", format_time(line.at_ns));
-    let kind = style.cyan(format!("{:<12}", line.kind));
-    let arrow = match (&line.peer, line.kind.as_str()) {
-        (None, _) => String::new(),
-        (Some(peer), "sent" | "notified") => format!("→ {peer}  "),
-        (Some(peer), _) => format!("← {peer}  "),
+    let event = style.dim(format_args!("{:>8}", line.event));
+    let time = format_time(line.at_ns);
+    let kind = style.cyan(format_args!("{:<12}", line.kind));
+    let (arrow, peer, gap) = match (line.peer.as_deref(), line.kind.as_str()) {
+        (None, _) => ("", "", ""),
+        (Some(peer), "sent" | "notified") => ("→ ", peer, "  "),
+        (Some(peer), _) => ("← ", peer, "  "),
     };
     let what = cut(style, &line.what);
-    let text = format!("{}  {time}  {process:<8}  {kind}  {arrow}{what}", style.dim(event));
-    let mut text = text.trim_end().to_owned();
+    let mut text = format!("{event}  {time:>14}  {process:<8}  {kind}  {arrow}{peer}{gap}{what}");
+    text.truncate(text.trim_end().len());
     if let Some(state) = &line.state {
         let state = style.dim(format!("state before: {}", cut(style, state)));
         text.push_str(&format!("\n{:40}{state}", ""));

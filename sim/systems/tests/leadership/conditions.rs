@@ -1,7 +1,7 @@
 //! Tests that the service passes under unusual conditions: one node, a small window, a slow or lossy network.
 
 use super::scenario;
-use crate::support::{constant, held, seeds, warnings};
+use crate::support::{constant, held, scenario_of, seeds, warnings};
 use serde_json::{Value, json};
 
 fn assert_holds(fields: &Value, seeds: std::ops::Range<u64>) {
@@ -189,4 +189,23 @@ fn a_client_that_a_late_request_elects_need_not_keep_the_role() {
         });
         assert_holds(&fields, 0..1);
     }
+}
+
+/// Each entry takes half a second, which is too short to replace the log's leader. The backlog then outlasts a failover.
+#[test]
+#[ignore = "needs several seconds (.ci/run)"]
+fn requests_may_wait_behind_a_sick_leader_with_a_small_window() {
+    let delay = json!({ "target": "log-leader", "extra": "500ms", "only": { "class": "accept" } });
+    let fields = json!({
+        "cluster": { "nodes": 3 },
+        "settings": { "log": { "window": 2, "batch": 1 } },
+        "workload": { "roles": 8, "users": 4, "watchers": 0, "priorities": 3, "moves": "10%", "leaves": "30%",
+                      "periods": "100%", "period": "100ms" },
+        "network": { "delay": "1ms" },
+        "faults": [{ "at": "3s", "delay": delay }],
+        "duration": "90s",
+    });
+    let outcome = held(&scenario_of("leadership", &fields), 1);
+    let longest = outcome.latency.outages.iter().map(|outage| outage.lasted_ns).max();
+    assert!(longest > Some(17_760_000_000), "no outage exceeds the limit without a sick node");
 }

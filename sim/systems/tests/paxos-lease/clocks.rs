@@ -114,7 +114,6 @@ fn one_node_holds_the_lease_in_every_order_of_events() {
     assert_search_finds(3, "accept-ignores-promise", "L2", ticks(2), bounds);
 }
 
-/// With an odd number of nodes, half of them rounded up is already a majority, so the bug has no effect.
 #[test]
 #[ignore = "needs several seconds (.ci/run)"]
 fn half_of_four_nodes_are_no_majority() {
