@@ -78,7 +78,7 @@ fn compared_files_of_one_name_are_told_apart_by_their_folders() {
     let ((_one, [first]), (_other, [second])) = (write_scenarios(file()), write_scenarios(file()));
     let args = ["compare", &first, &second, "--seeds", "0..1", "--format", "json"];
     let (text, _) = expect_exit(&args, Exit::Passed);
-    let rows = &serde_json::from_str::<serde_json::Value>(&text).unwrap()["rows"];
+    let rows = &serde_json::from_str::<Value>(&text).unwrap()["rows"];
     assert_eq!(rows[0]["name"], first.strip_suffix(".json").unwrap());
     assert_eq!(rows[1]["name"], second.strip_suffix(".json").unwrap());
 }

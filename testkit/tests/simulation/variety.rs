@@ -272,9 +272,9 @@ fn the_number_of_ready_nodes_follows_the_size() {
 #[test]
 fn a_setting_of_one_kind_changes_the_nodes_of_that_kind() {
     let heartbeats = |timeout: &str| {
-        let config = |_, nodes| Config { nodes, timeout: Span::millis(100), view: 1 };
+        let config = || Config { nodes: NodeSet::first(3), timeout: Span::millis(100), view: 1 };
         let range = Span::millis(50)..=Span::secs(1);
-        let test = Simulation::<Replica>::of_kind("replica", 3, config)
+        let test = Simulation::<Replica>::of_kind("replica", 3, move |_, _| config())
             .setting_of::<Replica, _>("timeout", range, |config, time| config.timeout = time)
             .named("replica");
         let file = json!({ "version": 1, "system": "replica", "duration": "10s", "settings": { "timeout": timeout } });
