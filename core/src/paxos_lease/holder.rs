@@ -20,7 +20,6 @@ impl<R: Rules> PaxosLease<R> {
         cx: &mut Context<'_, Self>,
     ) {
         self.proposer.held_lease = Some(HeldLease { ballot, until });
-        self.proposer.lets_others_go_first = false;
         cx.fact(Fact::Held { ballot, until });
         cx.arm(Timer::Expiry, Window::exactly(until.remaining(now)));
     }

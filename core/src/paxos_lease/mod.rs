@@ -238,7 +238,6 @@ impl<R: Rules> PaxosLease<R> {
             }
             Message::Accept { ballot, .. } => {
                 Self::send_answer(from, self.on_accept(config, ballot, now, cx), cx);
-                self.give_way(config, cx);
             }
             Message::Release { ballot } => self.on_release(config, ballot, now, cx),
             answer => self.on_answer(config, from, answer, now, cx),

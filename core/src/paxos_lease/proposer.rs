@@ -11,6 +11,9 @@ use super::rules::Rules;
 use super::{Config, PaxosLease};
 use crate::{Context, Deadline, LocalTime, NodeId, ReplyCount, Span, StableHash, Window};
 
+/// The longest backoff, in grants. If all nodes have backed off, the lease may stay free for that long.
+const MAX_GRANTS_OF_BACKOFF: u64 = 8;
+
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub(super) struct Proposer {
     /// The highest counter that this life used, or that caused a refusal.
@@ -24,11 +27,11 @@ pub(super) struct Proposer {
     /// The time that an attempt needs according to late answers. It only sets a timer, which a search fires at any time.
     #[stable_hash(skip)]
     slow_attempt_time: Span,
+    /// The time that unanswered requests for acceptances add to the longest pause. A search uses only the shortest one.
+    #[stable_hash(skip)]
+    backoff: Span,
     #[stable_hash(skip)]
     pub(super) witnessed: WitnessedAttempts,
-    /// True if a request for acceptances has got no majority, and this node has not held the lease since. It only sets a timer.
-    #[stable_hash(skip)]
-    pub(super) lets_others_go_first: bool,
 }
 
 /// The speed of other nodes' attempts. The time from their request for a promise to that for an acceptance is a round trip.
@@ -97,9 +100,7 @@ impl<R: Rules> PaxosLease<R> {
         cx.arm(Timer::Attempt, self.pause_between_attempts(config));
         if let Some(attempt) = self.proposer.attempt.take() {
             cx.probe("paxos-lease/attempt-abandoned");
-            if attempt.phase == Phase::Accepting && config.rules.gives_way() {
-                self.proposer.lets_others_go_first = true;
-            }
+            self.back_off(config, attempt);
             self.proposer.abandoned.take_if(|earlier| earlier.requested_until.is_passed(now));
             self.proposer.abandoned.get_or_insert(attempt);
         }
@@ -113,6 +114,7 @@ impl<R: Rules> PaxosLease<R> {
         if is_taken {
             self.proposer.slow_attempt_time =
                 config.rules.attempt_time_of_bystander(self.proposer.slow_attempt_time);
+            self.proposer.backoff = config.rules.attempt_time_of_bystander(self.proposer.backoff);
         }
         if is_taken || !may_ask {
             return;
@@ -150,27 +152,26 @@ impl<R: Rules> PaxosLease<R> {
         }
     }
 
-    /// Returns the configured pause, or a longer one in which each node has room for a slow attempt.
-    fn pause_between_attempts(&self, config: &Config<R>) -> Window {
-        let configured = config.settings().attempt;
-        let min = self.proposer.slow_attempt_time;
-        if min <= configured.min {
-            return configured;
+    /// Makes a node ask less often if it has abandoned an attempt in phase 2. Each such attempt blocks the lease for a whole
+    /// grant, and a node that hears no acceptances would win as many attempts as the others. A holder must hurry instead.
+    fn back_off(&mut self, config: &Config<R>, abandoned: Attempt) {
+        let is_holder = self.proposer.held_lease.is_some();
+        if abandoned.phase == Phase::Accepting && !is_holder && config.rules.backs_off() {
+            let grant = config.terms().grant;
+            let longest = grant.times(MAX_GRANTS_OF_BACKOFF);
+            self.proposer.backoff = (self.proposer.backoff.times(2) + grant).min(longest);
         }
-        let room = min.times(u64::from(config.settings().members) + 1);
-        Window { min, max: configured.max.max(room) }
     }
 
-    /// Handles a lease that this node has recorded for another one.
-    ///
-    /// A node that hears no acceptances would win as many attempts as the others, and each would block the lease for a whole
-    /// grant. So its next attempt waits until the others have had their turn after this record.
-    pub(super) fn give_way(&self, config: &Config<R>, cx: &mut Context<'_, Self>) {
-        if self.proposer.lets_others_go_first && self.proposer.held_lease.is_none() {
-            let pause = self.pause_between_attempts(config);
-            let turn = config.terms().grant + pause.max;
-            cx.arm(Timer::Attempt, Window { min: turn + pause.min, max: turn + pause.max });
+    /// Returns the configured pause, or a longer one in which each node has room for a slow attempt. It includes the backoff.
+    fn pause_between_attempts(&self, config: &Config<R>) -> Window {
+        let mut pause = config.settings().attempt;
+        let min = self.proposer.slow_attempt_time;
+        if min > pause.min {
+            let room = min.times(u64::from(config.settings().members) + 1);
+            pause = Window { min, max: pause.max.max(room) };
         }
+        Window { max: pause.max + self.proposer.backoff, ..pause }
     }
 
     /// Measures the answer of another node. An answer to an abandoned attempt shows that attempts need more time, and a fast
@@ -197,8 +198,11 @@ impl<R: Rules> PaxosLease<R> {
     ) {
         match answer {
             _ if from == config.me() => {}
-            Message::Promise { ballot, .. } | Message::Accepted { ballot } => {
-                self.measure_answer(config, ballot, now)
+            Message::Promise { ballot, .. } => self.measure_answer(config, ballot, now),
+            Message::Accepted { ballot } => {
+                // Even a late acceptance shows that this node can hear them.
+                self.proposer.backoff = Span::ZERO;
+                self.measure_answer(config, ballot, now);
             }
             // Two nodes whose attempts overlap get nothing else.
             Message::Refused { ballot, .. } if config.rules.learns_from_others() => {

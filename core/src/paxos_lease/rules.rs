@@ -113,8 +113,8 @@ pub trait ProposerRules {
         true
     }
 
-    /// Returns true if a node lets the others ask first after its request for acceptances has got no majority.
-    fn gives_way(&self) -> bool {
+    /// Returns true if a node asks less often after its request for acceptances has got no answer.
+    fn backs_off(&self) -> bool {
         true
     }
 

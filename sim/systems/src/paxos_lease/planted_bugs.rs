@@ -192,7 +192,7 @@ interregnum_sim::planted_rules! {
         BystanderStaysSlow => measured;
     fn learns_from_others() -> bool:
         IgnoresLateRefusals => false;
-    fn gives_way() -> bool:
+    fn backs_off() -> bool:
         DeafNodeCompetes => false;
     fn may_use_ballot(start_is_durable: bool) -> bool:
         StartNotDurable => true,

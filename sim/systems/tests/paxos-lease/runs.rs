@@ -144,3 +144,24 @@ fn without_faults_the_first_holder_stays() {
         assert_eq!((counts["acquired"], counts.get("expired")), (1, None), "seed {seed}");
     }
 }
+
+/// All nodes back off first. The healthy ones must not then leave the lease to the one that stays deaf.
+#[test]
+#[ignore = "needs several seconds (.ci/run)"]
+fn a_node_that_hears_no_acceptances_does_not_block_the_others() {
+    let loss =
+        |target| json!({ "target": target, "ratio": "100%", "only": { "class": "accepted" } });
+    let fields = json!({
+        "cluster": { "nodes": 3 },
+        "workload": { "clients": 6, "pause": "100ms", "releases": "20%" },
+        "faults": [
+            { "at": "1s", "for": "30s", "loss": loss(json!("all")) },
+            { "at": "31s", "loss": loss(json!({ "node": 1 })) },
+        ],
+        "duration": "3m",
+    });
+    for seed in 0..3 {
+        let outcome = held(&scenario_of("paxos-lease", &fields), seed);
+        assert!(outcome.counts["acquired"] > 100, "{:?}", outcome.counts);
+    }
+}
