@@ -62,6 +62,10 @@ struct PresentFault {
 }
 
 impl PresentFault {
+    const fn makes_sick(&self) -> bool {
+        matches!(self.effect, Effect::Varying | Effect::Disabling)
+    }
+
     const fn hits_clocks(&self) -> bool {
         matches!(self.kind, Some(ChaosKind::ClockRate | ChaosKind::ClockStep))
     }
@@ -224,6 +228,14 @@ impl Disturbances {
             .is_some_and(|it| matches!(it.effect, Effect::Slowness | Effect::Loss(_)))
     }
 
+    pub(super) fn makes_sick(&self, id: u32) -> bool {
+        self.faults.get(&id).is_some_and(PresentFault::makes_sick)
+    }
+
+    pub(super) fn has_sick_nodes(&self) -> bool {
+        self.faults.values().any(PresentFault::makes_sick)
+    }
+
     pub(super) fn has_faults(&self) -> bool {
         !self.faults.is_empty()
     }
@@ -246,9 +258,7 @@ impl Disturbances {
     /// Returns the places of the faults with a varying effect, and of those that disable nodes.
     pub(super) fn unsteady_places(&self) -> Unsteady {
         let mut unsteady = Unsteady::default();
-        let is_unsteady =
-            |it: &&PresentFault| matches!(it.effect, Effect::Varying | Effect::Disabling);
-        for fault in self.faults.values().filter(is_unsteady) {
+        for fault in self.faults.values().filter(|fault| fault.makes_sick()) {
             for place in &fault.places {
                 unsteady.add(place);
             }

@@ -208,7 +208,10 @@ impl<'r, M: Machine> Liveness<'r, M> {
             Event::FaultEnded { index, .. } => {
                 self.measure_updates(now);
                 self.slow_faults.on_end(Some(index));
-                if self.health.faults.lengthens_limits(index) {
+                let faults = &self.health.faults;
+                if faults.lengthens_limits(index)
+                    || faults.makes_sick(index) && self.time_of_sick_nodes() > Span::ZERO
+                {
                     self.doubt_overdue_waits();
                 }
             }

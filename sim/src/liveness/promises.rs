@@ -75,15 +75,17 @@ impl<M: Machine> Liveness<'_, M> {
                 terms.excuse.get_or_insert(Excuse::Slowness);
             }
         }
-        if let Some(recovery) = self.guarantee.full_recovery
-            && !self.health.faults.are_constant()
-        {
-            limit = limit + recovery.time_of_sick_nodes;
+        if self.time_of_sick_nodes() > Span::ZERO && self.health.faults.has_sick_nodes() {
+            limit = limit + self.time_of_sick_nodes();
         }
         if terms.excuse.is_none() && self.allowance.is_none() {
             self.allowance = Some(self.present_allowance(view));
         }
         terms.limit = limit.times(self.health.faults.attempts) + self.allowance.unwrap_or_default();
+    }
+
+    pub(super) fn time_of_sick_nodes(&self) -> Span {
+        self.guarantee.full_recovery.map_or(Span::ZERO, |recovery| recovery.time_of_sick_nodes)
     }
 
     /// Handles what a check has seen of the progress of its promise.
