@@ -108,6 +108,7 @@ fn a_command_that_cannot_read_its_input_leaves_no_pass() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_merged_report_keeps_a_finding_open_whose_shard_is_gone() {
     let folder = Folder::with("s.json", RARE_BUG);
     folder.run(&format!("fuzz s.json --seeds {RARE_BUG_SEEDS} --reduction 0% --out first"));
@@ -133,6 +134,7 @@ fn a_file_system_without_locks_takes_reports() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_finding_that_cannot_be_retried_is_named_in_each_report() {
     let folder = Folder::with("s.json", RARE_BUG);
     let (_, text, _) = folder

@@ -144,6 +144,7 @@ fn a_failed_limit_has_a_trace() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn pauses_of_clients_give_the_nodes_no_more_time() {
     let without_candidates = json!({
         "system": "election",

@@ -202,6 +202,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "needs several seconds (.ci/run)"]
     fn goodput_follows_the_steps((scenario, step_ms) in job(), number in 0..7_usize) {
         let quiet = Run::of(&scenario, json!({}));
         let harmed = Run::of(&scenario, json!({ "faults": [harm(number, step_ms)] }));
@@ -214,6 +215,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "needs several seconds (.ci/run)"]
     fn a_pause_of_some_steps_is_a_standstill((scenario, step_ms) in job(), steps in 5..30_u64) {
         let pause = json!({ "at": format!("{}ms", 50 * step_ms), "for": format!("{}ms", steps * step_ms), "pause": { "target": "all" } });
         let run = Run::of(&scenario, json!({ "faults": [pause] }));
@@ -222,6 +224,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "needs several seconds (.ci/run)"]
     fn a_sick_worker_is_no_worse_than_a_dead_one((scenario, step_ms) in job(), number in 0..6_usize, node in 0..3_u8) {
         let steps = |count: u64| format!("{}ms", count * step_ms);
         let target = json!({ "node": node });
@@ -243,6 +246,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "needs several seconds (.ci/run)"]
     fn a_returning_worker_costs_no_steps((mut scenario, step_ms) in job(), away_steps in 20..80_u64) {
         scenario["cluster"]["nodes"] = scenario["settings"]["ranks"].clone();
         scenario["settings"]["on_loss"] = json!("shrink");

@@ -80,6 +80,7 @@ fn fields_of(settings: &Map<String, Value>) -> Vec<(String, Value)> {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn random_runs_vary_every_setting() {
     let registry = interregnum_systems::registry();
     for system in registry.iter() {

@@ -167,6 +167,7 @@ fn no_limit_of_service_applies_during_a_script_and_each_one_after_it() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn a_failure_after_a_script_is_reduced_and_repeated() {
     let test = || {
         // Only the script lets a node live for so long.

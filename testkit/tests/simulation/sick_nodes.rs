@@ -54,6 +54,7 @@ fn a_sick_node_may_keep_a_role_that_the_test_names() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn the_calm_phase_can_wait_until_the_promise_is_judged() {
     let short = |script| with_late_node(script).works_beside_sick_nodes(&[]).lasting(LIMIT);
     let waits = |it: &mut Scenario| it.calm.waits_up_to = Some(Duration(Span::secs(3)));
@@ -63,6 +64,7 @@ fn the_calm_phase_can_wait_until_the_promise_is_judged() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn random_faults_go_through_a_lasting_delay() {
     let random =
         |script| cluster(script).works_beside_sick_nodes(&[]).random_faults([ChaosKind::Delay]);
