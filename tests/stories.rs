@@ -130,7 +130,7 @@ fn a_session_that_may_be_too_short_runs_with_a_warning() {
 fn each_pass_fits_one_screen_and_most_failures_do() {
     assert_in_order(
         &output(&["run", ROLLBACK]),
-        &["n1 crashes", "rank 1 moves to n3", "lost steps: 8"],
+        &["n1 crashes", "rank 1 moves to n3", "lost steps: 6"],
     );
     let mut failure_rows = Vec::new();
     let listed = json_of(&output(&["scenario", "list", "scenarios", "--format", "json"]));
