@@ -39,6 +39,12 @@ pub const CUTS_LOG_UNDER_SNAPSHOT: &str = "cuts-log-under-snapshot";
 /// A coordinator of `register` repeats its requests to slow bricks at fixed intervals.
 pub const REPEATS_WITHOUT_BACKOFF: &str = "repeats-without-backoff";
 
+/// A node of PaxosLease gives up its attempt as soon as one acceptor refuses.
+pub const GIVES_UP_AT_ONE_REFUSAL: &str = "gives-up-at-one-refusal";
+
+/// A node of Paxos expects a release after the last heartbeat of its ballot, and before the next prepare message.
+pub const EXPECTS_RELEASE_IN_ORDER: &str = "expects-release-in-order";
+
 /// The way in which the protocols of a release answer their inputs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Behaviour {
@@ -60,6 +66,8 @@ macro_rules! bugs {
             IGNORES_SUCCESSORS,
             CUTS_LOG_UNDER_SNAPSHOT,
             REPEATS_WITHOUT_BACKOFF,
+            GIVES_UP_AT_ONE_REFUSAL,
+            EXPECTS_RELEASE_IN_ORDER,
             $($bug),*
         ]
     };

@@ -41,6 +41,8 @@ pub(super) struct Acceptor {
     pub(super) deferred_grant: Option<DeferredGrant>,
     /// The latest lease granted.
     pub(super) latest_grant: Option<LeaseGrant>,
+    /// The highest ballot whose owner has released its grants.
+    pub(super) released: Ballot,
     /// No promise is given before this time, because an earlier life may have granted a lease.
     pub(super) silent_until: Option<LocalTime>,
     /// The longest lease that may still run, including leases of an earlier life. The next life reads it from
@@ -62,7 +64,7 @@ impl SavedPromise {
     pub(super) const NONE: Self = Self { ballot: Ballot::NONE, longest_lease: Span::ZERO };
 }
 
-/// The answer to a prepare message that waits for the disk.
+/// The answer to a prepare message that waits for the disk, or for a release.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub(super) struct DeferredPromise {
     pub(super) ballot: Ballot,
@@ -81,6 +83,8 @@ pub(super) struct DeferredGrant {
 pub(super) struct LeaseGrant {
     pub(super) ballot: Ballot,
     pub(super) until: LocalTime,
+    /// The last prepare message that this grant has left unanswered. A release answers it.
+    pub(super) withheld_promise: Option<DeferredPromise>,
 }
 
 impl Acceptor {
@@ -143,6 +147,9 @@ impl<A: App, R: Rules> Paxos<A, R> {
         let now = self.end_silence_if_over(config, cx);
         if !self.lease_allows_promise(config, ballot.node, now) {
             cx.probe("paxos/grant-withholds-promise");
+            if let Some(grant) = &mut self.acceptor.latest_grant {
+                grant.withheld_promise = Some(DeferredPromise { ballot, first_slot });
+            }
             return;
         }
         self.raise_promise(config, ballot, cx);

@@ -111,6 +111,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
                 deferred_promise: None,
                 deferred_grant: None,
                 latest_grant: None,
+                released: Ballot::NONE,
                 silent_until: None,
                 longest_lease: config.lease_span(),
             },

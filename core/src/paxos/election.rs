@@ -339,6 +339,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
         if let Role::Leader(leader) = &mut self.role {
             // This begins a new count of answers for the next round.
             let mut voters = core::mem::take(&mut leader.responders);
+            leader.earlier_responders = voters;
             if disk_works {
                 voters.insert(config.me());
             }

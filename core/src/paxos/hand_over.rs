@@ -15,6 +15,11 @@ impl<A: App, R: Rules> Paxos<A, R> {
         let ballot = leader.ballot;
         let mut followers = leader.responders.union(self.election.answered_nodes());
         followers.remove(config.me());
+        if followers.is_empty() {
+            // The round may have just begun.
+            followers = leader.earlier_responders;
+            followers.remove(config.me());
+        }
         let fast_follower = leader.fast_follower.filter(|node| followers.contains(*node));
         self.step_down(config, StepDownReason::HandsOver, cx);
         self.election.abandon(ballot);
@@ -34,7 +39,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
         if !is_current || !matches!(self.role, Role::Follower) || !self.is_fit_to_lead(config) {
             return;
         }
-        self.on_release(config, ballot, cx);
+        self.forget_grant(config, ballot, cx);
         self.election.run_above(ballot, config.me());
         self.become_candidate(config, cx);
     }

@@ -15,10 +15,11 @@
 //! uses the ballot again, not even after a restart. Later grants to the same owner are for a higher ballot,
 //! which an old release does not end.
 
-use super::acceptor::{DeferredGrant, LeaseGrant};
+use super::acceptor::{DeferredGrant, DeferredPromise, LeaseGrant};
 use super::message::{Ballot, Body};
 use super::rules::{ReplyCount, Rules};
 use super::{Config, Fact, Paxos, Role};
+use crate::behaviour::EXPECTS_RELEASE_IN_ORDER;
 use crate::consensus::App;
 use crate::{Context, LocalTime, NodeId, StableHash};
 
@@ -48,7 +49,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
             leader.heartbeats =
                 [Some(Heartbeat { sequence, sent_at, grants }), leader.heartbeats[0]];
             let until = sent_at.after(lease.grant);
-            self.acceptor.latest_grant = Some(LeaseGrant { ballot, until });
+            self.acceptor.latest_grant = Some(LeaseGrant { ballot, until, withheld_promise: None });
         }
         let chosen_upto = self.last_applied;
         Self::broadcast(config, &Body::Heartbeat { ballot, sequence, chosen_upto }, cx);
@@ -81,6 +82,10 @@ impl<A: App, R: Rules> Paxos<A, R> {
             cx.probe("paxos/grants-no-more");
             return;
         }
+        if ballot == self.acceptor.released && !cx.has_bug(EXPECTS_RELEASE_IN_ORDER) {
+            // The release has overtaken this heartbeat, and nothing would end a new grant early.
+            return;
+        }
         self.raise_promise(config, ballot, cx);
         self.flush_promise(cx);
         if let Some(lease) = config.settings().lease {
@@ -99,7 +104,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
             Some(earlier) if earlier.ballot == ballot => earlier.until.max(until),
             _ => until,
         };
-        self.acceptor.latest_grant = Some(LeaseGrant { ballot, until });
+        self.acceptor.latest_grant = Some(LeaseGrant { ballot, until, withheld_promise: None });
     }
 
     /// Handles the answer to a heartbeat. Without leases, it only shows that the node still follows this leader.
@@ -167,7 +172,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
             return false;
         }
         match self.acceptor.latest_grant {
-            Some(LeaseGrant { ballot, until }) if now < until => {
+            Some(LeaseGrant { ballot, until, .. }) if now < until => {
                 !config.rules.grant_forbids(ballot.node, candidate)
             }
             _ => true,
@@ -217,24 +222,38 @@ impl<A: App, R: Rules> Paxos<A, R> {
         if had_lease {
             cx.fact(Fact::LeaseLost { ballot });
         }
-        self.on_release(config, ballot, cx);
+        self.forget_grant(config, ballot, cx);
         Self::broadcast(config, &Body::Release { ballot }, cx);
     }
 
-    /// Forgets the grant for a ballot that its owner has given up.
+    /// Handles the release of another node. The prepare message of its successor may have overtaken it.
     pub(super) fn on_release(
         &mut self,
         config: &Config<R>,
         ballot: Ballot,
         cx: &mut Context<'_, Self>,
     ) {
-        self.acceptor.latest_grant.take_if(|grant| config.rules.is_released(grant.ballot, ballot));
-        if self
-            .acceptor
-            .latest_grant
-            .is_some_and(|grant| grant.ballot.node == ballot.node && grant.ballot > ballot)
+        let withheld = self.forget_grant(config, ballot, cx).and_then(|it| it.withheld_promise);
+        if let Some(DeferredPromise { ballot, first_slot }) = withheld
+            && !cx.has_bug(EXPECTS_RELEASE_IN_ORDER)
         {
+            self.on_prepare(config, ballot.node, ballot, first_slot, cx);
+        }
+    }
+
+    /// Forgets the grant for a ballot that its owner has given up, and returns it.
+    pub(super) fn forget_grant(
+        &mut self,
+        config: &Config<R>,
+        ballot: Ballot,
+        cx: &mut Context<'_, Self>,
+    ) -> Option<LeaseGrant> {
+        self.acceptor.released = self.acceptor.released.max(ballot);
+        let latest = &mut self.acceptor.latest_grant;
+        let forgotten = latest.take_if(|grant| config.rules.is_released(grant.ballot, ballot));
+        if latest.is_some_and(|grant| grant.ballot.node == ballot.node && grant.ballot > ballot) {
             cx.probe("paxos/stale-release");
         }
+        forgotten
     }
 }

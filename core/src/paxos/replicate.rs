@@ -27,6 +27,9 @@ pub(super) struct Leader<A: App> {
     pub(super) refusing_nodes: NodeSet,
     /// The nodes that answered in this ballot during this heartbeat round.
     pub(super) responders: NodeSet,
+    /// Those of the round before, or of phase 1. A search never hands over.
+    #[stable_hash(skip)]
+    pub(super) earlier_responders: NodeSet,
     /// The follower that has last accepted an entry before it was chosen. It is neither slow nor behind. A search never hands over.
     #[stable_hash(skip)]
     pub(super) fast_follower: Option<NodeId>,
@@ -115,6 +118,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
             last_reported,
             first_unapplied,
             proposals,
+            earlier_responders: phase1.promises.voters,
             phase1: Some(Box::new(phase1)),
             refusing_nodes: NodeSet::EMPTY,
             responders: NodeSet::EMPTY,

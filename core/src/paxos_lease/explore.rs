@@ -2,7 +2,7 @@
 //!
 //! If [`Explorable::is_moot`] returns true, delivering the message has no observable effect, now or in any
 //! later state. Only counts of replies that no longer matter may differ. For example, a promise for an attempt that
-//! was refused is ignored whenever it arrives, so the search need not try every moment.
+//! has ended is ignored whenever it arrives, so the search need not try every moment.
 //!
 //! While an acceptor runs, its promise only grows, and an abandoned ballot is never used again. The code asks
 //! the rules about both. If a planted bug changes these rules, the messages are kept.

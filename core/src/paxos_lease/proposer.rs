@@ -1,14 +1,15 @@
 //! The proposer: asks for the lease, first for promises and then for acceptances.
 //!
-//! It also asks its own acceptor, without a message. An attempt ends when it succeeds, is refused or is
-//! abandoned, or when the next one begins. Later replies are ignored. The proposer therefore learns higher
-//! counters only from refusals of its current attempt. If the ballot of the next attempt is still too low, that
-//! attempt is refused as well.
+//! It also asks its own acceptor, without a message. An attempt ends when it succeeds or comes too late, or when
+//! the next one begins. Later replies are ignored. The proposer therefore learns higher counters only from
+//! refusals of its current attempt. If the ballot of the next attempt is still too low, that attempt is refused
+//! as well.
 
 use super::message::{Ballot, Message, Timer};
 use super::record::SavedTerms;
 use super::rules::Rules;
 use super::{Config, PaxosLease};
+use crate::behaviour::GIVES_UP_AT_ONE_REFUSAL;
 use crate::{Context, Deadline, LocalTime, NodeId, ReplyCount, Span, StableHash, Window};
 
 /// The longest backoff, in grants. If all nodes have backed off, the lease may stay free for that long.
@@ -75,6 +76,10 @@ pub(super) struct Attempt {
     pub(super) phase: Phase,
     /// The valid replies in this phase.
     pub(super) replies: ReplyCount,
+    /// True if an acceptor has refused. The attempt then fails for a higher ballot, if at all, and not for a lack of answers.
+    /// This only sets a timer.
+    #[stable_hash(skip)]
+    is_contested: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
@@ -98,7 +103,9 @@ impl<R: Rules> PaxosLease<R> {
         cx: &mut Context<'_, Self>,
     ) {
         cx.arm(Timer::Attempt, self.pause_between_attempts(config));
-        if let Some(attempt) = self.proposer.attempt.take() {
+        if let Some(attempt) = self.proposer.attempt.take()
+            && !attempt.is_contested
+        {
             cx.probe("paxos-lease/attempt-abandoned");
             self.back_off(config, attempt);
             self.proposer.abandoned.take_if(|earlier| earlier.requested_until.is_passed(now));
@@ -135,11 +142,15 @@ impl<R: Rules> PaxosLease<R> {
         };
         let ballot = Ballot { counter, restart: self.starts.current, node: me };
         let requested_until = Deadline::after(now, config.rules.hold_duration(config.terms()));
-        let phase = Phase::Preparing;
-        let replies = ReplyCount::NONE;
         self.proposer.highest_counter = counter;
-        self.proposer.attempt =
-            Some(Attempt { ballot, renewed_ballot, requested_until, phase, replies });
+        self.proposer.attempt = Some(Attempt {
+            ballot,
+            renewed_ballot,
+            requested_until,
+            phase: Phase::Preparing,
+            replies: ReplyCount::NONE,
+            is_contested: false,
+        });
         if config.rules.renews_before_quorum()
             && let Some(renewed_ballot) = renewed_ballot
         {
@@ -325,7 +336,8 @@ impl<R: Rules> PaxosLease<R> {
         cx.arm(Timer::Attempt, config.settings().renewal);
     }
 
-    /// Abandons the attempt after a refusal. A lease that is already held stays valid until its end.
+    /// Learns the higher counter of a refusal. The attempt continues, because the other acceptors may still be a majority. A
+    /// node whose own requests reach nobody keeps raising its promise, and refuses many ballots that the others accept.
     fn on_refused(
         &mut self,
         config: &Config<R>,
@@ -333,9 +345,12 @@ impl<R: Rules> PaxosLease<R> {
         promised: Ballot,
         cx: &mut Context<'_, Self>,
     ) {
-        if self.answered_attempt(config, ballot, cx).is_some() {
+        let Some(attempt) = self.answered_attempt(config, ballot, cx) else { return };
+        self.proposer.highest_counter = self.proposer.highest_counter.max(promised.counter);
+        if cx.has_bug(GIVES_UP_AT_ONE_REFUSAL) {
             self.proposer.attempt = None;
-            self.proposer.highest_counter = self.proposer.highest_counter.max(promised.counter);
+        } else {
+            self.proposer.attempt = Some(Attempt { is_contested: true, ..attempt });
         }
     }
 }

@@ -447,7 +447,7 @@ fn judge_count(
         (Bound::AtLeast, true) if outcome.focus.is_some() => {}
         (Bound::AtLeast, true) => {
             let reason = format!("too few `{name}`: {count}, expected at least {amount}");
-            judgement.doubt(Doubt::Firm, reason);
+            judgement.doubt(Doubt::unless_random(scenario), reason);
         }
         (Bound::AtMost, true) => {
             let is_time = Definition::of_count(name).is_some_and(|it| it.count_unit() > 1);

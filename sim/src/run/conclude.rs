@@ -121,7 +121,7 @@ impl<S: System> Run<'_, S> {
     fn with_held_back(&mut self, observed: Observed) -> Observed {
         let Observed::Inconclusive(_) = observed else { return observed };
         self.timeline.observers.release_held_back();
-        if self.timeline.observers.failure.is_some() { Observed::Violated } else { observed }
+        if self.timeline.observers.failure.is_some() { self.observed() } else { observed }
     }
 }
 

@@ -213,6 +213,8 @@ interregnum_sim::planted_bugs! {
         "a late answer makes a node patient for minutes, although another leader has done better meanwhile";
     "P52" CutsLogUnderSnapshot = "cuts-log-under-snapshot", caught by "limit":
         "a node forgets the entries after a snapshot that it is still sending, so that the receiver needs one snapshot after another";
+    "P53" ExpectsReleaseInOrder = "expects-release-in-order", caught by "limit":
+        "a heartbeat that arrives after the release of its ballot renews the lease, so that the next leader waits for its end";
     "M1" AppliesAfterStop = "applies-after-stop", caught by "A5":
         "a node applies the entries after a stop to its slots and sessions",
         or by [("A10", "the handover has another slot than the stop")];
