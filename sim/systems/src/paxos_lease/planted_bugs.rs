@@ -112,7 +112,7 @@ interregnum_sim::planted_bugs! {
         "only late grants lengthen the pauses between attempts, so that two nodes refuse each other for minutes";
     "E43" DeafNodeCompetes = "deaf-node-competes", caught by "sick nodes":
         "a node that hears no acceptances asks as often as the others, and each of its records blocks the lease for a whole grant";
-    "E44" GivesUpAtOneRefusal = "gives-up-at-one-refusal", caught by "sick nodes":
+    "E44" GivesUpAtOneRefusal = "gives-up-at-one-refusal", caught by "limit":
         "a node gives up its attempt at the first refusal, so that one node whose requests reach nobody hinders all others";
 
     exempt

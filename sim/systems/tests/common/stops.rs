@@ -39,6 +39,27 @@ fn a_leader_of_paxos_hands_over_to_a_fast_follower_and_that_is_no_failover() {
     assert_eq!(measure(&outcome, "failovers"), 0);
 }
 
+/// A release with a random delay may come after the prepare message of the successor. With late answers and idle clients, the
+/// leader often stops before anyone has answered in its round.
+#[test]
+fn a_successor_in_paxos_waits_for_no_round() {
+    let late = |class, extra| json!({ "at": "1s", "delay": { "target": "all", "extra": extra, "only": { "class": class } } });
+    let stop = json!({ "at": "4s", "signal_term": { "target": "leader" } });
+    for faults in [
+        json!([late("release", json!({ "min": "1ms", "mean": "10ms" })), stop]),
+        json!([late("grant", json!("40ms")), late("tell", json!("40ms")), stop]),
+    ] {
+        let fields = json!({
+            "cluster": { "nodes": 3 }, "settings": { "lease": { "grant": "2s" } },
+            "workload": { "clients": 1, "pause": "1s" }, "faults": faults, "duration": "5s",
+        });
+        for seed in 0..20 {
+            let outcome = held(&scenario_of("paxos", &fields), seed);
+            assert!(measure(&outcome, "time_without_leader") < 80_000_000, "{faults} {seed}");
+        }
+    }
+}
+
 #[test]
 fn a_job_goes_on_if_both_holders_of_a_checkpoint_stop() {
     for (ranks, nodes) in [(5, [3, 4]), (2, [0, 1])] {

@@ -2,6 +2,7 @@
 //! setting.
 
 use crate::support::{constant, held, prepare, property, run, scenario_of, warnings};
+use interregnum_sim::outcome::Observed;
 use serde_json::{Value, json};
 
 fn scenario(fields: Value) -> Value {
@@ -22,6 +23,20 @@ fn assert_too_short(fields: Value, setting: &str, longer_value: &str) {
     for seed in 0..3 {
         assert!(property(&held(&scenario, seed), "V11").exercised > 0);
     }
+}
+
+#[test]
+fn a_stall_stays_a_stall_if_the_budget_of_events_ends_the_run() {
+    let scenario = scenario(json!({
+        "cluster": { "nodes": 4 }, "duration": "10s", "max_events": 300_000,
+        "settings": { "clock_rate_bound_ppm": 20_000, "grant": "20ms", "timeouts": "keeps-stuck-leader" },
+        "network": { "delay": { "min": "3ms", "mean": "4ms", "max": "8ms" }, "loss": "1%" },
+        "disks": { "sync": { "min": "7.5ms", "mean": "30ms", "max": "300ms" } },
+        "clocks": { "rate_ppm": 20_000 },
+    }));
+    let outcome = run(&scenario, 0x5a_e4a1);
+    assert_eq!(outcome.observed, Observed::Stalled);
+    assert!(outcome.violation.unwrap().event < outcome.events, "the failure was not held back");
 }
 
 #[test]

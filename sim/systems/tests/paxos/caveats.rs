@@ -3,7 +3,7 @@
 
 use crate::support::{judged, property, run, with};
 use interregnum_sim::check::Finding;
-use interregnum_sim::outcome::verdict::Verdict;
+use interregnum_sim::outcome::verdict::{Doubt, Verdict};
 use interregnum_sim::outcome::{Caveat, Observed, Outcome};
 use serde_json::{Value, json};
 
@@ -156,6 +156,18 @@ fn how_long_clients_may_wait_can_be_bounded() {
     assert!(judgement.reasons[0].starts_with("no client was served for 3."), "{judgement:?}");
     scenario["mutant"] = Value::Null;
     assert_eq!(judged(&scenario, 1).1.verdict, Verdict::Passed);
+}
+
+#[test]
+fn a_low_count_is_a_matter_of_chance_only_under_random_faults() {
+    let mut few = with(&scenario(&json!([])), "expect", json!({ "at_least": { "crashed": 1 } }));
+    few["duration"] = json!("2s");
+    assert_eq!(judged(&few, 1).1.doubt, Some(Doubt::Firm));
+    few["chaos"] = json!({ "for": "2s", "kinds": ["delay"] });
+    let is_swept = |seed: &u64| run(&few, *seed).focus.is_some();
+    let judgement = judged(&few, (1..).find(|seed| !is_swept(seed)).unwrap()).1;
+    assert_eq!(judgement.reasons, ["too few `crashed`: 0, expected at least 1"]);
+    assert_eq!(judgement.doubt, Some(Doubt::ByChance));
 }
 
 #[test]
