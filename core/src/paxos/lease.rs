@@ -13,7 +13,8 @@
 //! **Release.** A leader that gives up its ballot releases its grants, and the grantors may promise other
 //! ballots at once. This is safe: the leader stopped answering reads before it sent the release, and it never
 //! uses the ballot again, not even after a restart. Later grants to the same owner are for a higher ballot,
-//! which an old release does not end.
+//! which an old release does not end. Messages may overtake each other, so a grantor ignores the heartbeats of a
+//! released ballot, and a release answers the prepare message that the grant has left unanswered.
 
 use super::acceptor::{DeferredGrant, DeferredPromise, LeaseGrant};
 use super::message::{Ballot, Body};
@@ -100,11 +101,10 @@ impl<A: App, R: Rules> Paxos<A, R> {
 
     /// Records a grant. A delayed copy of an earlier heartbeat must not shorten a later grant.
     fn record_grant(&mut self, ballot: Ballot, until: LocalTime) {
-        let until = match self.acceptor.latest_grant {
-            Some(earlier) if earlier.ballot == ballot => earlier.until.max(until),
-            _ => until,
-        };
-        self.acceptor.latest_grant = Some(LeaseGrant { ballot, until, withheld_promise: None });
+        match &mut self.acceptor.latest_grant {
+            Some(earlier) if earlier.ballot == ballot => earlier.until = earlier.until.max(until),
+            latest => *latest = Some(LeaseGrant { ballot, until, withheld_promise: None }),
+        }
     }
 
     /// Handles the answer to a heartbeat. Without leases, it only shows that the node still follows this leader.

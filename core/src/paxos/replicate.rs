@@ -27,7 +27,7 @@ pub(super) struct Leader<A: App> {
     pub(super) refusing_nodes: NodeSet,
     /// The nodes that answered in this ballot during this heartbeat round.
     pub(super) responders: NodeSet,
-    /// Those of the round before, or of phase 1. A search never hands over.
+    /// The nodes that answered in the previous round, or that promised in phase 1. A search never hands over.
     #[stable_hash(skip)]
     pub(super) earlier_responders: NodeSet,
     /// The follower that has last accepted an entry before it was chosen. It is neither slow nor behind. A search never hands over.

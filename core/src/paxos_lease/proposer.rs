@@ -1,9 +1,9 @@
 //! The proposer: asks for the lease, first for promises and then for acceptances.
 //!
-//! It also asks its own acceptor, without a message. An attempt ends when it succeeds or comes too late, or when
-//! the next one begins. Later replies are ignored. The proposer therefore learns higher counters only from
-//! refusals of its current attempt. If the ballot of the next attempt is still too low, that attempt is refused
-//! as well.
+//! It also asks its own acceptor, without a message. An attempt ends when it succeeds or comes too late, when the
+//! lease is released, or when the next one begins. Later replies are ignored. The proposer therefore learns higher
+//! counters only from refusals of its current attempt. If the ballot of the next attempt is still too low, that
+//! attempt is refused as well.
 
 use super::message::{Ballot, Message, Timer};
 use super::record::SavedTerms;
@@ -76,10 +76,6 @@ pub(super) struct Attempt {
     pub(super) phase: Phase,
     /// The valid replies in this phase.
     pub(super) replies: ReplyCount,
-    /// True if an acceptor has refused. The attempt then fails for a higher ballot, if at all, and not for a lack of answers.
-    /// This only sets a timer.
-    #[stable_hash(skip)]
-    is_contested: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
@@ -103,9 +99,7 @@ impl<R: Rules> PaxosLease<R> {
         cx: &mut Context<'_, Self>,
     ) {
         cx.arm(Timer::Attempt, self.pause_between_attempts(config));
-        if let Some(attempt) = self.proposer.attempt.take()
-            && !attempt.is_contested
-        {
+        if let Some(attempt) = self.proposer.attempt.take() {
             cx.probe("paxos-lease/attempt-abandoned");
             self.back_off(config, attempt);
             self.proposer.abandoned.take_if(|earlier| earlier.requested_until.is_passed(now));
@@ -142,15 +136,11 @@ impl<R: Rules> PaxosLease<R> {
         };
         let ballot = Ballot { counter, restart: self.starts.current, node: me };
         let requested_until = Deadline::after(now, config.rules.hold_duration(config.terms()));
+        let phase = Phase::Preparing;
+        let replies = ReplyCount::NONE;
         self.proposer.highest_counter = counter;
-        self.proposer.attempt = Some(Attempt {
-            ballot,
-            renewed_ballot,
-            requested_until,
-            phase: Phase::Preparing,
-            replies: ReplyCount::NONE,
-            is_contested: false,
-        });
+        self.proposer.attempt =
+            Some(Attempt { ballot, renewed_ballot, requested_until, phase, replies });
         if config.rules.renews_before_quorum()
             && let Some(renewed_ballot) = renewed_ballot
         {
@@ -337,7 +327,7 @@ impl<R: Rules> PaxosLease<R> {
     }
 
     /// Learns the higher counter of a refusal. The attempt continues, because the other acceptors may still be a majority. A
-    /// node whose own requests reach nobody keeps raising its promise, and refuses many ballots that the others accept.
+    /// node whose own requests reach no other node keeps raising its promise, and refuses many ballots that the others accept.
     fn on_refused(
         &mut self,
         config: &Config<R>,
@@ -345,12 +335,11 @@ impl<R: Rules> PaxosLease<R> {
         promised: Ballot,
         cx: &mut Context<'_, Self>,
     ) {
-        let Some(attempt) = self.answered_attempt(config, ballot, cx) else { return };
-        self.proposer.highest_counter = self.proposer.highest_counter.max(promised.counter);
-        if cx.has_bug(GIVES_UP_AT_ONE_REFUSAL) {
-            self.proposer.attempt = None;
-        } else {
-            self.proposer.attempt = Some(Attempt { is_contested: true, ..attempt });
+        if self.answered_attempt(config, ballot, cx).is_some() {
+            self.proposer.highest_counter = self.proposer.highest_counter.max(promised.counter);
+            if cx.has_bug(GIVES_UP_AT_ONE_REFUSAL) {
+                self.proposer.attempt = None;
+            }
         }
     }
 }

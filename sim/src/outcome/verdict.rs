@@ -81,7 +81,7 @@ pub enum Doubt {
     Unreached,
     /// Chance has left something untested, such as all random faults. Half of the runs may have that.
     ByChance,
-    /// A checker has spent its budget, so the run could hide a failure. One run in twenty may have that.
+    /// A checker has spent its budget, or random faults have left a required count too low. One run in twenty may have that.
     Undecided,
     /// The system may be at fault, or the scenario asks for more. No run may have that.
     Firm,
@@ -447,7 +447,9 @@ fn judge_count(
         (Bound::AtLeast, true) if outcome.focus.is_some() => {}
         (Bound::AtLeast, true) => {
             let reason = format!("too few `{name}`: {count}, expected at least {amount}");
-            judgement.doubt(Doubt::unless_random(scenario), reason);
+            // `ByChance` would let a range pass by its runs of the sweep alone.
+            let doubt = if has_random_faults(scenario) { Doubt::Undecided } else { Doubt::Firm };
+            judgement.doubt(doubt, reason);
         }
         (Bound::AtMost, true) => {
             let is_time = Definition::of_count(name).is_some_and(|it| it.count_unit() > 1);

@@ -214,7 +214,7 @@ interregnum_sim::planted_bugs! {
     "P52" CutsLogUnderSnapshot = "cuts-log-under-snapshot", caught by "limit":
         "a node forgets the entries after a snapshot that it is still sending, so that the receiver needs one snapshot after another";
     "P53" ExpectsReleaseInOrder = "expects-release-in-order", caught by "limit":
-        "a heartbeat that arrives after the release of its ballot renews the lease, so that the next leader waits for its end";
+        "a node expects a release after the last heartbeat and before the next prepare message, so that the next leader waits if they overtake each other";
     "M1" AppliesAfterStop = "applies-after-stop", caught by "A5":
         "a node applies the entries after a stop to its slots and sessions",
         or by [("A10", "the handover has another slot than the stop")];

@@ -113,7 +113,7 @@ interregnum_sim::planted_bugs! {
     "E43" DeafNodeCompetes = "deaf-node-competes", caught by "sick nodes":
         "a node that hears no acceptances asks as often as the others, and each of its records blocks the lease for a whole grant";
     "E44" GivesUpAtOneRefusal = "gives-up-at-one-refusal", caught by "limit":
-        "a node gives up its attempt at the first refusal, so that one node whose requests reach nobody hinders all others";
+        "a node gives up its attempt at the first refusal, so that one node whose requests reach no other node hinders all others";
 
     exempt
     "E9" = "subtraction-wraps":

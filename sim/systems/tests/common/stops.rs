@@ -40,7 +40,7 @@ fn a_leader_of_paxos_hands_over_to_a_fast_follower_and_that_is_no_failover() {
 }
 
 /// A release with a random delay may come after the prepare message of the successor. With late answers and idle clients, the
-/// leader often stops before anyone has answered in its round.
+/// leader often stops before a follower has answered in its round.
 #[test]
 fn a_successor_in_paxos_waits_for_no_round() {
     let late = |class, extra| json!({ "at": "1s", "delay": { "target": "all", "extra": extra, "only": { "class": class } } });

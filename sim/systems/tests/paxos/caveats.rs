@@ -3,7 +3,7 @@
 
 use crate::support::{judged, property, run, with};
 use interregnum_sim::check::Finding;
-use interregnum_sim::outcome::verdict::{Doubt, Verdict};
+use interregnum_sim::outcome::verdict::{Doubt, Judgement, Verdict, VerdictTally};
 use interregnum_sim::outcome::{Caveat, Observed, Outcome};
 use serde_json::{Value, json};
 
@@ -158,16 +158,22 @@ fn how_long_clients_may_wait_can_be_bounded() {
     assert_eq!(judged(&scenario, 1).1.verdict, Verdict::Passed);
 }
 
+/// The runs of the sweep need not reach a count, so they must not make up for all others.
 #[test]
-fn a_low_count_is_a_matter_of_chance_only_under_random_faults() {
+fn only_a_few_runs_under_random_faults_may_have_a_low_count() {
     let mut few = with(&scenario(&json!([])), "expect", json!({ "at_least": { "crashed": 1 } }));
     few["duration"] = json!("2s");
     assert_eq!(judged(&few, 1).1.doubt, Some(Doubt::Firm));
+
     few["chaos"] = json!({ "for": "2s", "kinds": ["delay"] });
-    let is_swept = |seed: &u64| run(&few, *seed).focus.is_some();
-    let judgement = judged(&few, (1..).find(|seed| !is_swept(seed)).unwrap()).1;
-    assert_eq!(judgement.reasons, ["too few `crashed`: 0, expected at least 1"]);
-    assert_eq!(judgement.doubt, Some(Doubt::ByChance));
+    let mut judgements = (1..20).map(|seed| judged(&few, seed).1);
+    let low = judgements.find(|it| it.reasons == ["too few `crashed`: 0, expected at least 1"]);
+    let mut tally = VerdictTally::default();
+    tally.add(&low.unwrap());
+    for passed_count in 1..20 {
+        tally.add(&Judgement::of(Verdict::Passed));
+        assert_eq!(tally.verdict() == Verdict::Passed, passed_count == 19);
+    }
 }
 
 #[test]
