@@ -29,7 +29,9 @@ fn assert_too_short(fields: Value, setting: &str, longer_value: &str) {
 fn a_stall_stays_a_stall_if_the_budget_of_events_ends_the_run() {
     let scenario = scenario(json!({
         "cluster": { "nodes": 4 }, "duration": "10s", "max_events": 300_000,
-        "settings": { "clock_rate_bound_ppm": 20_000, "grant": "20ms", "timeouts": "keeps-stuck-leader" },
+        "settings": {
+            "substrate": "paxos", "timeouts": "keeps-stuck-leader", "grant": "20ms", "clock_rate_bound_ppm": 20_000,
+        },
         "network": { "delay": { "min": "3ms", "mean": "4ms", "max": "8ms" }, "loss": "1%" },
         "disks": { "sync": { "min": "7.5ms", "mean": "30ms", "max": "300ms" } },
         "clocks": { "rate_ppm": 20_000 },
