@@ -29,7 +29,7 @@ pub struct VerdictTally {
     // Those of them that have missed a listed fault. Only the stored results of version 0.1.6 and earlier have any.
     #[serde(default, skip_serializing_if = "is_zero")]
     missed: u64,
-    // Those that a checker could not decide, or in which a required count was too low.
+    // Those that a checker could not decide, or that random faults have left with a low count or unread settings.
     #[serde(default, skip_serializing_if = "is_zero")]
     undecided: u64,
 }

@@ -81,7 +81,7 @@ pub enum Doubt {
     Unreached,
     /// Chance has left something untested, such as all random faults. Half of the runs may have that.
     ByChance,
-    /// A checker has spent its budget, or random faults have left a required count too low. One run in twenty may have that.
+    /// A checker has spent its budget, or random faults have left a count too low or settings unread. One run in twenty may have that.
     Undecided,
     /// The system may be at fault, or the scenario asks for more. No run may have that.
     Firm,
@@ -91,6 +91,12 @@ impl Doubt {
     /// Returns the doubt for something that the scenario asks for, and that only random faults may prevent.
     pub(super) fn unless_random(scenario: &Scenario) -> Self {
         if has_random_faults(scenario) { Self::ByChance } else { Self::Firm }
+    }
+
+    /// Returns the doubt for something that the scenario asks of all runs but those of the sweep. With [`Self::ByChance`], a
+    /// range could pass by those runs alone.
+    fn outside_sweep(scenario: &Scenario) -> Self {
+        if has_random_faults(scenario) { Self::Undecided } else { Self::Firm }
     }
 }
 
@@ -272,7 +278,7 @@ fn judge_coverage(scenario: &Scenario, outcome: &Outcome, judgement: &mut Judgem
     }
     // A node that is dead for good never starts with its new settings.
     for unread in outcome.unread_settings.iter().filter(|_| outcome.focus.is_none()) {
-        judgement.doubt(Doubt::Firm, unread.clone());
+        judgement.doubt(Doubt::outside_sweep(scenario), unread.clone());
     }
     for caveat in &outcome.caveats {
         if let Some(doubt) = caveat.untested.as_ref().and_then(|part| part.doubt(scenario)) {
@@ -447,9 +453,7 @@ fn judge_count(
         (Bound::AtLeast, true) if outcome.focus.is_some() => {}
         (Bound::AtLeast, true) => {
             let reason = format!("too few `{name}`: {count}, expected at least {amount}");
-            // `ByChance` would let a range pass by its runs of the sweep alone.
-            let doubt = if has_random_faults(scenario) { Doubt::Undecided } else { Doubt::Firm };
-            judgement.doubt(doubt, reason);
+            judgement.doubt(Doubt::outside_sweep(scenario), reason);
         }
         (Bound::AtMost, true) => {
             let is_time = Definition::of_count(name).is_some_and(|it| it.count_unit() > 1);

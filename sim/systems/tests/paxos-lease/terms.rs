@@ -2,7 +2,7 @@
 
 use crate::support::{from_file, judged, mistakes, with};
 use interregnum_sim::outcome::Observed;
-use interregnum_sim::outcome::verdict::Verdict;
+use interregnum_sim::outcome::verdict::{Doubt, Verdict};
 use serde_json::json;
 
 const MIXED: &str = include_str!("../../../../scenarios/paxos-lease/kubernetes-47671.json");
@@ -32,6 +32,13 @@ fn a_run_is_inconclusive_if_no_node_reads_the_new_settings() {
     assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
     assert_eq!(judgement.verdict, Verdict::Inconclusive);
     assert_eq!(judgement.reasons, ["n1 never read node_settings[0]: it did not start after 4s"]);
+    assert_eq!(judgement.doubt, Some(Doubt::Firm));
+
+    // Random faults may keep a node down until its next settings, and that must not spoil a whole campaign.
+    without_restart["chaos"] = json!({ "for": "5s", "kinds": ["duplication"] });
+    let mut judgements = (1..20).map(|seed| judged(&without_restart, seed).1);
+    let unread = judgements.find(|it| it.reasons == judgement.reasons).unwrap();
+    assert_eq!(unread.doubt, Some(Doubt::Undecided));
 }
 
 #[test]
