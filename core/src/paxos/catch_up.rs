@@ -6,52 +6,76 @@
 //! Safety does not depend on this file.
 
 use super::log::Log;
+use crate::NodeId;
 use crate::consensus::{App, LogEntry, LogSlot};
-use crate::{NodeId, NodeSet};
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 /// With more entries, the receivers count as gone.
 const MAX_ENTRIES: usize = 100_000;
 
+/// After so many ticks without a question, a receiver counts as gone. A running node asks in every third of its own ticks. One
+/// that returns later may lack very many entries, and a new snapshot then brings it back sooner.
+const MAX_SILENT_TICKS: u32 = 8;
+
 /// Chosen entries that have been cut from the log.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct CutEntries<A: App> {
-    /// The nodes that were sent a snapshot, and have not reached the log since.
-    receivers: NodeSet,
-    /// For some of them, the number of entries that they lacked at their first request after that snapshot.
-    first_lags: Vec<(NodeId, u64)>,
+    receivers: Vec<Receiver>,
     first: LogSlot,
     entries: VecDeque<LogEntry<A>>,
 }
 
+/// A node that was sent a snapshot, and has not reached the log since.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+struct Receiver {
+    node: NodeId,
+    /// The number of entries that it lacked at its first request after that snapshot.
+    first_lag: Option<u64>,
+    silent_ticks: u32,
+}
+
 impl<A: App> CutEntries<A> {
     pub(super) const fn new() -> Self {
-        Self {
-            receivers: NodeSet::EMPTY,
-            first_lags: Vec::new(),
-            first: LogSlot::ZERO,
-            entries: VecDeque::new(),
-        }
+        Self { receivers: Vec::new(), first: LogSlot::ZERO, entries: VecDeque::new() }
     }
 
     pub(super) fn add_receiver(&mut self, node: NodeId) {
-        self.receivers.insert(node);
-        self.first_lags.retain(|(known, _)| *known != node);
+        self.receivers.retain(|receiver| receiver.node != node);
+        self.receivers.push(Receiver { node, first_lag: None, silent_ticks: 0 });
     }
 
-    /// Notes that a node asks for these entries, and lacks `lag` in all. Returns true if its lag has doubled since its snapshot. It then
-    /// fetches more slowly than the log grows, and only a new snapshot keeps its lag short.
-    pub(super) fn is_losing_ground(&mut self, node: NodeId, lag: u64) -> bool {
-        if let Some((_, first_lag)) = self.first_lags.iter().find(|(known, _)| *known == node) {
-            return lag > first_lag.saturating_mul(2);
+    fn receiver(&mut self, node: NodeId) -> Option<&mut Receiver> {
+        self.receivers.iter_mut().find(|receiver| receiver.node == node)
+    }
+
+    /// Returns true if a node that lacks `lag` entries should fetch those that were cut. Once its lag has doubled since its
+    /// snapshot, it fetches more slowly than the log grows, and only a new snapshot keeps its lag short.
+    pub(super) fn may_fetch(&mut self, node: NodeId, lag: u64) -> bool {
+        let Some(receiver) = self.receiver(node) else { return false };
+        lag <= receiver.first_lag.get_or_insert(lag).saturating_mul(2)
+    }
+
+    pub(super) fn on_ask(&mut self, from: NodeId) {
+        if let Some(receiver) = self.receiver(from) {
+            receiver.silent_ticks = 0;
         }
-        self.first_lags.push((node, lag));
-        false
+    }
+
+    pub(super) fn end_tick(&mut self) {
+        for receiver in &mut self.receivers {
+            receiver.silent_ticks += 1;
+        }
+        self.remove_receivers(|receiver| receiver.silent_ticks > MAX_SILENT_TICKS);
     }
 
     pub(super) fn remove_receiver(&mut self, node: NodeId) {
-        if self.receivers.remove(node) && self.receivers.is_empty() {
+        self.remove_receivers(|receiver| receiver.node == node);
+    }
+
+    fn remove_receivers(&mut self, is_done: impl Fn(&Receiver) -> bool) {
+        self.receivers.retain(|receiver| !is_done(receiver));
+        if self.receivers.is_empty() {
             *self = Self::new();
         }
     }

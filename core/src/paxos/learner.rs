@@ -120,9 +120,9 @@ impl<A: App, R: Rules> Paxos<A, R> {
         }
         let kept = &mut self.snapshots.cut_entries;
         let lag = self.last_applied.distance_from(first_slot);
-        let is_too_slow = kept.starting_at(first_slot).is_some() && kept.is_losing_ground(to, lag);
+        let needs_snapshot = kept.starting_at(first_slot).is_some() && !kept.may_fetch(to, lag);
         let mut cut_entries = kept.starting_at(first_slot);
-        cut_entries.take_if(|_| is_too_slow || cx.has_bug(CUTS_LOG_UNDER_SNAPSHOT));
+        cut_entries.take_if(|_| needs_snapshot || cx.has_bug(CUTS_LOG_UNDER_SNAPSHOT));
         if first_slot < self.log.start() && cut_entries.is_none() {
             drop(cut_entries);
             return self.send_snapshot(config, to, first_slot, cx);

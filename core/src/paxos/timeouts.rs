@@ -248,6 +248,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
     pub(super) fn on_tick(&mut self, config: &Config<R>, cx: &mut Context<'_, Self>) {
         self.acceptor.on_tick();
         self.snapshots.transfers.end_tick();
+        self.snapshots.cut_entries.end_tick();
         self.election.timeouts.end_tick(self.election.tick);
         let me = config.me();
         let elected = self.election.elected;

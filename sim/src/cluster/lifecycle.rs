@@ -423,9 +423,9 @@ impl<M: Machine> Cluster<M> {
     /// Starts the process after a repair of its disk, if it is down and should run.
     ///
     /// A running process is restarted if it could not read the disk when it started, if the disk refused one of its
-    /// writes, or if it waits for a sync that will fail. Such a process would halt as soon as it received the error.
-    /// The repair is over by then, so nothing would start it again. If another process spawned it, that one decides
-    /// when it starts again.
+    /// writes, if it waits for a sync that will fail, or if an error waits for the end of its pause. Such a process
+    /// would halt as soon as it received the error. The repair is over by then, so nothing would start it again. If
+    /// another process spawned it, that one decides when it starts again.
     pub(crate) fn restart_after_repair(
         &mut self,
         process_index: usize,
@@ -434,7 +434,10 @@ impl<M: Machine> Cluster<M> {
         let Process { id, has_misread_disk, runs_from_start, .. } = self.processes[process_index];
         let volumes = &self.nodes[id.node.index()].volumes;
         let has_error = volumes.iter().any(|volume| volume.has_pending_error(id));
-        let would_halt = has_misread_disk || has_error || self.awaits_failing_sync(process_index);
+        let would_halt = has_misread_disk
+            || has_error
+            || self.awaits_failing_sync(process_index)
+            || self.processes[process_index].backlog.iter().any(QueuedInput::is_disk_error);
         if runs_from_start && would_halt {
             self.crash(process_index, CrashCause::Crash, scheduler);
         }

@@ -2,7 +2,7 @@
 
 use super::Delivery;
 use crate::cluster::clock::TrueTime;
-use interregnum_core::{Activity, Effect, Machine, NodeId, ProcessId};
+use interregnum_core::{Activity, DiskOutcome, Effect, Input, Machine, NodeId, ProcessId};
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
@@ -108,6 +108,13 @@ pub(super) enum QueuedInput<M: Machine> {
     /// A timer that was due during the pause. The rest of the interrupted step may still cancel it.
     Timer(usize),
     StopRequest,
+}
+
+impl<M: Machine> QueuedInput<M> {
+    pub(super) const fn is_disk_error(&self) -> bool {
+        let Self::Delivery(delivery) = self else { return false };
+        matches!(delivery.input, Input::Disk { outcome: DiskOutcome::Failed(_), .. })
+    }
 }
 
 /// The handling of the effects of a process's current step.

@@ -68,7 +68,7 @@ impl<S: System> Run<'_, S> {
         if recovery.is_stated && !self.system.description().needs_clients {
             return;
         }
-        let Some(measured) = observers.liveness.aftermath() else {
+        let Some(mut measured) = observers.liveness.aftermath() else {
             // Most runs with random faults are too short for a comparison, so only listed ones get the note.
             if recovery.is_stated && scenario.chaos.is_none() && !scenario.faults.is_empty() {
                 observers.report.note(format!(
@@ -79,6 +79,12 @@ impl<S: System> Run<'_, S> {
             }
             return;
         };
+        if let Some(probed_until) = measured.probed_until {
+            // A wait counts only if it would count in a fresh run. That after a release does not.
+            let outages = observers.measures.latency_so_far(probed_until).outages;
+            let probed = measured.period.end..probed_until;
+            measured.outage = measured.outage.min(longest_outage(&outages, &probed));
+        }
         let comparison = FreshComparison {
             scenario: Scenario { network: self.plan.network.clone(), ..scenario.clone() },
             seed: self.seed,
@@ -163,7 +169,7 @@ impl FreshComparison {
             // A probe may stop a node that all others need. That outage never ends, and would excuse any failover.
             let lacks_nodes = fresh_outage > length.mul_div_floor(9, 10)
                 && Span::nanos(outcome.latency.unserved_ns) < fresh_outage.mul_div_floor(1, 2);
-            if !lacks_nodes {
+            if !lacks_nodes && outcome.idle_faults.is_empty() {
                 longest = longest.max(fresh_outage);
                 has_failover = true;
             }

@@ -19,6 +19,9 @@ pub(super) const TARGET_WORDS: &[&str] = &["holder", "holder-service", "log-lead
 /// The target words that mean one process of a node.
 pub(super) const PROCESS_WORDS: &[&str] = &["holder", "holder-service"];
 
+/// The clients to which the log has given a role. They lead only once they have learned of that, so this is no target of faults.
+pub(super) const ASSIGNEE: &str = "assignee";
+
 /// Returns the processes that a target word means now.
 pub(super) fn resolve(
     word: &str,
@@ -31,8 +34,16 @@ pub(super) fn resolve(
         "holder" => holders.collect(),
         "holder-service" => holders.map(|holder| ProcessId { part: SERVICE, ..holder }).collect(),
         "log-leader" => view.with_layer(eras::leader).into_iter().collect(),
+        ASSIGNEE => assignees(view),
         _ => Vec::new(),
     }
+}
+
+fn assignees(view: View<'_, Process>) -> Vec<ProcessId> {
+    let leader = view.with_layer(eras::leader).and_then(|leader| view.machine(leader));
+    let Some(LeadershipProcess::Service(service)) = leader else { return Vec::new() };
+    let holders = service.log().app().roles().filter_map(|(_, role)| role.holder);
+    holders.map(|holder| holder.client).collect()
 }
 
 /// Returns the processes that lead this role now, or any role.

@@ -301,9 +301,8 @@ impl System for LeadershipSystem {
     }
 
     fn recovers_fully(&self, setup: &Setup<'_, Self>) -> Option<FullRecovery> {
-        let roles = &["holder", "log-leader"];
-        let recovery = FullRecovery::within(self.calm_bound(setup), roles)
-            .working_beside_sick_nodes(roles)
+        let recovery = FullRecovery::within(self.calm_bound(setup), &["holder", "log-leader"])
+            .working_beside_sick_nodes(&["holder", faults::ASSIGNEE, "log-leader"])
             .slower_beside_sick_nodes(setup.settings.backlog_bound(setup.load, setup.scenario));
         Some(recovery)
     }

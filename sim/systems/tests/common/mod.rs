@@ -4,6 +4,7 @@ mod causes;
 mod idle_faults;
 mod limits;
 mod notation;
+mod regressions;
 mod sick_nodes;
 mod slowness;
 mod stops;
