@@ -135,6 +135,20 @@ pub enum Command {
     },
 }
 
+impl Command {
+    /// Returns the epoch on which a member reports with this command.
+    pub(super) const fn epoch(&self) -> Option<Epoch> {
+        match *self {
+            Self::Ready { epoch, .. }
+            | Self::Stable { epoch, .. }
+            | Self::Done { epoch, .. }
+            | Self::Accuse { epoch, .. }
+            | Self::Lack { epoch, .. } => Some(epoch),
+            Self::Join(_) | Self::Form { .. } | Self::Direct { .. } | Self::Save(_) => None,
+        }
+    }
+}
+
 /// The progress of the checkpoint before a planned change.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
 pub enum Saving {

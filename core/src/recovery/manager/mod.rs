@@ -322,7 +322,10 @@ impl Manager {
                     _ => {}
                 }
                 if self.leads_log() {
-                    self.misses_requests_since = None;
+                    // A request that comes only after its epoch is as useless as a lost one.
+                    if command.epoch().is_none_or(|epoch| epoch >= self.table.current()) {
+                        self.misses_requests_since = None;
+                    }
                     self.propose(config, command, cx);
                 } else if !is_forwarded && let Some(leader) = self.leader {
                     send(leader, MANAGER, Message::Order { command, passed_on: true }, cx);

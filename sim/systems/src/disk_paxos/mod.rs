@@ -229,10 +229,10 @@ impl System for DiskPaxosSystem {
     }
 
     fn recovers_fully(&self, setup: &Setup<'_, Self>) -> Option<FullRecovery> {
-        // The clients choose their processor, and a slow one cannot make them choose another.
+        // The clients choose their processor, and a slow one cannot make them choose another. So only sick disks are judged.
         Some(
             FullRecovery::within(self.calm_bound(setup), &[])
-                .working_beside_sick_nodes(&["proposer"]),
+                .working_beside_sick_nodes(&["processor"]),
         )
     }
 
@@ -278,12 +278,9 @@ impl System for DiskPaxosSystem {
             let machine = view.machine(*process);
             machine.is_some_and(|m| m.ballots().any(|(_, phase, _)| phase == Phase::Commit))
         };
-        let is_proposing = |process: &ProcessId| {
-            view.machine(*process).is_some_and(|m| m.ballots().next().is_some())
-        };
         match word {
             "committing" => view.processes().filter(is_committing).collect(),
-            "proposer" => view.processes().filter(is_proposing).collect(),
+            "processor" => view.processes().filter(|it| view.machine(*it).is_some()).collect(),
             _ => Vec::new(),
         }
     }

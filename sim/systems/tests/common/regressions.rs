@@ -7,8 +7,10 @@ fn the_reduced_runs_hold() {
     for text in [
         include_str!("regressions/absent-after-snapshot.json"),
         include_str!("regressions/disk-error-in-pause.json"),
+        include_str!("regressions/late-orders.json"),
         include_str!("regressions/release-after-failover.json"),
         include_str!("regressions/sick-assignee.json"),
+        include_str!("regressions/slow-processor.json"),
     ] {
         let scenario = from_file(text);
         held(&scenario, decode(&scenario).seed.unwrap().0);
