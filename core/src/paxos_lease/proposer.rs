@@ -10,7 +10,7 @@ use super::record::SavedTerms;
 use super::rules::Rules;
 use super::{Config, PaxosLease};
 use crate::behaviour::GIVES_UP_AT_ONE_REFUSAL;
-use crate::{Context, Deadline, LocalTime, NodeId, ReplyCount, Span, StableHash, Window};
+use crate::{Context, Deadline, LocalTime, NodeId, NodeSet, ReplyCount, Span, StableHash, Window};
 
 /// The longest backoff, in grants. If all nodes have backed off, the lease may stay free for that long.
 const MAX_GRANTS_OF_BACKOFF: u64 = 8;
@@ -76,6 +76,10 @@ pub(super) struct Attempt {
     pub(super) phase: Phase,
     /// The valid replies in this phase.
     pub(super) replies: ReplyCount,
+    /// In phase 2, the majority that has promised. It is empty once one of them has refused: the attempt has then lost to a
+    /// higher ballot, and does not lack answers. This only sets a timer.
+    #[stable_hash(skip)]
+    supporters: NodeSet,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, StableHash)]
@@ -136,11 +140,15 @@ impl<R: Rules> PaxosLease<R> {
         };
         let ballot = Ballot { counter, restart: self.starts.current, node: me };
         let requested_until = Deadline::after(now, config.rules.hold_duration(config.terms()));
-        let phase = Phase::Preparing;
-        let replies = ReplyCount::NONE;
         self.proposer.highest_counter = counter;
-        self.proposer.attempt =
-            Some(Attempt { ballot, renewed_ballot, requested_until, phase, replies });
+        self.proposer.attempt = Some(Attempt {
+            ballot,
+            renewed_ballot,
+            requested_until,
+            phase: Phase::Preparing,
+            replies: ReplyCount::NONE,
+            supporters: NodeSet::EMPTY,
+        });
         if config.rules.renews_before_quorum()
             && let Some(renewed_ballot) = renewed_ballot
         {
@@ -153,11 +161,12 @@ impl<R: Rules> PaxosLease<R> {
         }
     }
 
-    /// Makes a node ask less often if it has abandoned an attempt in phase 2. Each such attempt blocks the lease for a whole
-    /// grant, and a node that hears no acceptances would win as many attempts as the others. A holder must hurry instead.
+    /// Makes a node ask less often if it has abandoned an attempt in phase 2 for a lack of answers. Each such attempt blocks the
+    /// lease for a whole grant, and a node that hears no acceptances would win as many attempts as the others. A holder must
+    /// hurry instead.
     fn back_off(&mut self, config: &Config<R>, abandoned: Attempt) {
         let is_holder = self.proposer.held_lease.is_some();
-        if abandoned.phase == Phase::Accepting && !is_holder && config.rules.backs_off() {
+        if !abandoned.supporters.is_empty() && !is_holder && config.rules.backs_off() {
             let grant = config.terms().grant;
             let longest = grant.times(MAX_GRANTS_OF_BACKOFF);
             self.proposer.backoff = (self.proposer.backoff.times(2) + grant).min(longest);
@@ -216,7 +225,9 @@ impl<R: Rules> PaxosLease<R> {
                 self.on_promise(config, from, ballot, live, now, cx)
             }
             Message::Accepted { ballot } => self.on_accepted(config, from, ballot, now, cx),
-            Message::Refused { ballot, promised } => self.on_refused(config, ballot, promised, cx),
+            Message::Refused { ballot, promised } => {
+                self.on_refused(config, from, ballot, promised, cx)
+            }
             Message::Prepare { .. } | Message::Accept { .. } | Message::Release { .. } => {}
         }
     }
@@ -291,6 +302,8 @@ impl<R: Rules> PaxosLease<R> {
         attempt.requested_until =
             config.rules.end_to_request(attempt.requested_until, end_from_now);
         attempt.phase = Phase::Accepting;
+        attempt.supporters = attempt.replies.voters;
+        attempt.supporters.insert(from);
         attempt.replies = ReplyCount::NONE;
         self.proposer.attempt = Some(attempt);
         let ballot = attempt.ballot;
@@ -331,15 +344,17 @@ impl<R: Rules> PaxosLease<R> {
     fn on_refused(
         &mut self,
         config: &Config<R>,
+        from: NodeId,
         ballot: Ballot,
         promised: Ballot,
         cx: &mut Context<'_, Self>,
     ) {
-        if self.answered_attempt(config, ballot, cx).is_some() {
-            self.proposer.highest_counter = self.proposer.highest_counter.max(promised.counter);
-            if cx.has_bug(GIVES_UP_AT_ONE_REFUSAL) {
-                self.proposer.attempt = None;
-            }
+        let Some(attempt) = self.answered_attempt(config, ballot, cx) else { return };
+        self.proposer.highest_counter = self.proposer.highest_counter.max(promised.counter);
+        if cx.has_bug(GIVES_UP_AT_ONE_REFUSAL) {
+            self.proposer.attempt = None;
+        } else if attempt.supporters.contains(from) {
+            self.proposer.attempt = Some(Attempt { supporters: NodeSet::EMPTY, ..attempt });
         }
     }
 }

@@ -23,6 +23,8 @@ const MAX_DEMOTIONS: u32 = 6;
 #[derive(Debug)]
 pub(super) struct Evidence {
     pub(super) reports: NodeMap<Option<Health>>,
+    /// The time at which each report was sent, on the clock of its node, and the time at which it arrived here.
+    report_times: NodeMap<(LocalTime, LocalTime)>,
     /// By the accuser and the accused. A node whose own processes have failed is both.
     conflicts: BTreeMap<(NodeId, NodeId), Conflict>,
     histories: NodeMap<History>,
@@ -78,6 +80,7 @@ impl Evidence {
         let Settings { nodes: node_count, recovery: pause, work, interval, .. } = *settings;
         Self {
             reports: NodeMap::new(node_count, |_| None),
+            report_times: NodeMap::new(node_count, |_| Default::default()),
             conflicts: BTreeMap::new(),
             histories: NodeMap::new(node_count, |_| History::default()),
             working: NodeSet::EMPTY,
@@ -144,6 +147,18 @@ impl Evidence {
             (conflict.is_objection || !has_saved || age < self.pause.times(MEMORY))
                 && (!is_earlier || rules.remembers_conflicts())
         });
+    }
+
+    /// Notes the times of a report, unless a later one has overtaken it. Returns true if it is the newest. After a pause without a
+    /// newer report any counts, because a restart may have set the clock of its node back.
+    pub(super) fn note_report(&mut self, node: NodeId, sent_at: LocalTime, now: LocalTime) -> bool {
+        let (newest, arrived_at) = self.report_times[node];
+        let is_overtaken =
+            self.reports[node].is_some() && sent_at < newest && now.since(arrived_at) < self.pause;
+        if !is_overtaken {
+            self.report_times[node] = (sent_at, now);
+        }
+        !is_overtaken
     }
 
     /// Returns the nodes that work, or may be tried again. The last pause of a wait is that in which the director watches them.

@@ -166,7 +166,9 @@ impl Manager {
         match echo {
             Echo::Request { sent_at, health } => {
                 send(from, MANAGER, Message::Echo(self.timeouts.reply(sent_at, now)), cx);
-                self.on_health(config, from, health, now);
+                if self.evidence.note_report(from, sent_at, now) {
+                    self.on_health(config, from, health, now);
+                }
             }
             Echo::Reply { own_delay, .. } if from == config.me() => {
                 self.timeouts.on_slow_step(config.settings(), own_delay, now);
