@@ -65,9 +65,14 @@ impl Manager {
         }
         let dead_from = Deadline::after(now, self.timeouts.suspect(settings, from));
         let own_changes = self.table.changes;
-        self.peers[from] =
-            Peer { dead_from, heard_at: now, start, hears, is_leaving, changes, own_changes };
-        self.on_claim_to_lead(from, leads);
+        if start == previous.start && changes < previous.changes {
+            // A later heartbeat has overtaken this one, so its news is out of date.
+            self.peers[from] = Peer { dead_from, heard_at: now, own_changes, ..previous };
+        } else {
+            self.peers[from] =
+                Peer { dead_from, heard_at: now, start, hears, is_leaving, changes, own_changes };
+            self.on_claim_to_lead(from, leads);
+        }
         // The leader and that node may not hear each other. So the other watchers help a node that lags for a whole beat.
         if changes < if self.leads_log() { own_changes } else { previous.own_changes } {
             self.send_table(from, cx);

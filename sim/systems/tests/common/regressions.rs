@@ -9,6 +9,7 @@ fn the_reduced_runs_hold() {
         include_str!("regressions/disk-error-in-pause.json"),
         include_str!("regressions/late-orders.json"),
         include_str!("regressions/lost-duel.json"),
+        include_str!("regressions/overtaken-heartbeats.json"),
         include_str!("regressions/overtaken-reports.json"),
         include_str!("regressions/release-after-failover.json"),
         include_str!("regressions/sick-assignee.json"),
