@@ -14,9 +14,9 @@ use alloc::vec::Vec;
 /// With more entries, the receivers count as gone.
 const MAX_ENTRIES: usize = 100_000;
 
-/// After so many ticks without a question, a receiver counts as gone. A running node asks in every third of its own ticks. One
-/// that returns later may lack very many entries, and a new snapshot then brings it back sooner.
-const MAX_SILENT_TICKS: u32 = 8;
+/// After so many ticks without a message, a receiver counts as gone. A running node asks at least once in three ticks, so several
+/// questions may be lost. A node that returns later may lack very many entries, and a new snapshot then brings it back sooner.
+const MAX_SILENT_TICKS: u32 = 16;
 
 /// Chosen entries that have been cut from the log.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -56,7 +56,7 @@ impl<A: App> CutEntries<A> {
         lag <= receiver.first_lag.get_or_insert(lag).saturating_mul(2)
     }
 
-    pub(super) fn on_ask(&mut self, from: NodeId) {
+    pub(super) fn on_message(&mut self, from: NodeId) {
         if let Some(receiver) = self.receiver(from) {
             receiver.silent_ticks = 0;
         }

@@ -298,7 +298,6 @@ impl<A: App, R: Rules> Paxos<A, R> {
         round: u64,
         cx: &mut Context<'_, Self>,
     ) {
-        self.snapshots.cut_entries.on_ask(from);
         if !self.acceptor.is_voter || !self.disk_works(config) {
             return;
         }

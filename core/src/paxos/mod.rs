@@ -277,6 +277,7 @@ impl<A: App, R: Rules> Paxos<A, R> {
             return;
         }
         let from = from.node;
+        self.snapshots.cut_entries.on_message(from);
         match &message.body {
             Body::Accepted { ballot, .. } | Body::Nack { ballot, .. } => {
                 self.election.usefulness.on_answer(*ballot)

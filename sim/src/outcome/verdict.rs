@@ -93,8 +93,8 @@ impl Doubt {
         if has_random_faults(scenario) { Self::ByChance } else { Self::Firm }
     }
 
-    /// Returns the doubt for something that the scenario asks of all runs but those of the sweep. With [`Self::ByChance`], a
-    /// range could pass by those runs alone.
+    /// Returns the doubt for something that the scenario asks only of the runs outside the sweep. With [`Self::ByChance`],
+    /// a range could pass by the runs of the sweep alone.
     fn outside_sweep(scenario: &Scenario) -> Self {
         if has_random_faults(scenario) { Self::Undecided } else { Self::Firm }
     }

@@ -80,7 +80,7 @@ impl<S: System> Run<'_, S> {
             return;
         };
         if let Some(probed_until) = measured.probed_until {
-            // A wait counts only if it would count in a fresh run. That after a release does not.
+            // A wait counts only if it would count in a fresh run. A wait after the release of a role does not.
             let outages = observers.measures.latency_so_far(probed_until).outages;
             let probed = measured.period.end..probed_until;
             measured.outage = measured.outage.min(longest_outage(&outages, &probed));

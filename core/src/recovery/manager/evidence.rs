@@ -149,8 +149,8 @@ impl Evidence {
         });
     }
 
-    /// Notes the times of a report, unless a later one has overtaken it. Returns true if it is the newest. After a pause without a
-    /// newer report any counts, because a restart may have set the clock of its node back.
+    /// Notes the times of a report, unless a later one has overtaken it. Returns true if it is the newest. If no newer report has
+    /// arrived for one pause, any report counts, because a restart may have set the clock of its node back.
     pub(super) fn note_report(&mut self, node: NodeId, sent_at: LocalTime, now: LocalTime) -> bool {
         let (newest, arrived_at) = self.report_times[node];
         let is_overtaken =

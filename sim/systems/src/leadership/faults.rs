@@ -19,7 +19,7 @@ pub(super) const TARGET_WORDS: &[&str] = &["holder", "holder-service", "log-lead
 /// The target words that mean one process of a node.
 pub(super) const PROCESS_WORDS: &[&str] = &["holder", "holder-service"];
 
-/// The clients to which the log has given a role. They lead only once they have learned of that, so this is no target of faults.
+/// The clients to which the log has given a role. They lead only once they have learned of that. Faults cannot target this word.
 pub(super) const ASSIGNEE: &str = "assignee";
 
 /// Returns the processes that a target word means now.
