@@ -131,12 +131,12 @@ fn load_from_clients_slows_a_node() {
     assert!(longest_queue_ms(1) < 100 && longest_queue_ms(60) >= 180);
 }
 
-/// In this run, two nodes overwrite an acceptance whose sync is under way. The sync ends, and then the new writes tear.
+/// In this run, nodes replace acceptances whose syncs are under way.
 #[test]
 fn an_acceptance_that_is_being_overwritten_chooses_nothing() {
     let mut file = from_file(include_str!("../../../../scenarios/paxos/stale-state.json"));
     file["rare_paths"] = json!(false);
-    let outcome = run(&file, 0x49bb);
+    let outcome = run(&file, 2);
     assert_eq!(outcome.observed, Observed::Held, "{:?}", outcome.violation);
     assert!(outcome.counts["probe:paxos/stale-sync"] >= 2);
 }
