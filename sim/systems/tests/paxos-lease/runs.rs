@@ -165,3 +165,23 @@ fn a_node_that_hears_no_acceptances_does_not_block_the_others() {
         assert!(outcome.counts["acquired"] > 100, "{:?}", outcome.counts);
     }
 }
+
+/// One failover says little, because each duel of the two other nodes costs a grant of 30 s. So this test compares medians.
+#[test]
+#[ignore = "needs several seconds (.ci/run)"]
+fn the_renewals_of_a_holder_shorten_the_next_failover() {
+    let file = from_file(include_str!("../../../../scenarios/paxos-lease/slow-failover.json"));
+    let sound = with(&file, "duration", json!("27m"));
+    let median_seconds = |scenario: &Value| {
+        let mut seconds = Vec::new();
+        for seed in 0..21 {
+            let measures = run(scenario, seed).measures.unwrap();
+            seconds.push(measures.get("time_without_leader").unwrap().value / 1_000_000_000);
+        }
+        seconds.sort_unstable();
+        seconds[10]
+    };
+    assert!(median_seconds(&sound) < 75);
+    let faulty = with(&sound, "mutant", json!("paxos-lease/ignores-late-refusals"));
+    assert!(median_seconds(&faulty) > 75);
+}
