@@ -139,7 +139,7 @@ fn main_processes(story: &serde_json::Value) -> Vec<String> {
 }
 
 #[test]
-#[ignore = "takes minutes (.ci/nightly slow-system-tests)"]
+#[ignore = "takes minutes (.ci/nightly long-tests)"]
 fn most_explanations_are_about_the_process_with_the_bug() {
     let mut count = 0;
     let mut missed = Vec::new();

@@ -119,5 +119,5 @@ fn the_worst_tolerated_clocks_keep_programs_apart() {
 #[test]
 #[ignore = "takes a minute (.ci/nightly regent-simulated)"]
 fn clocks_with_twice_that_error_let_two_programs_work() {
-    with_slow_leader(2 * TOLERATED_PPM).known_failures([ONE_AT_A_TIME.id]).assert_holds(0..6);
+    with_slow_leader(2 * TOLERATED_PPM).known_failures([ONE_AT_A_TIME.id]).assert_holds(0..18);
 }

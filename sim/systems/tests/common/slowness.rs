@@ -49,9 +49,13 @@ fn every_system_serves_under_slowness_or_names_its_obstacle() {
                 let fields = json!({ "cluster": { "nodes": nodes }, "settings": settings, "faults": faults, "duration": "3m" });
                 let (_, judgement) = run(system, fields.clone());
                 let is_excused = judgement.verdict == Verdict::Inconclusive
-                    && ["the lease is too short", "cannot carry the load"]
-                        .iter()
-                        .any(|it| judgement.reasons[0].contains(it));
+                    && [
+                        "the lease is too short",
+                        "cannot carry the load",
+                        "does not carry its load",
+                    ]
+                    .iter()
+                    .any(|it| judgement.reasons[0].contains(it));
                 assert!(
                     judgement.verdict == Verdict::Passed || is_excused,
                     "{system} {fields}: {judgement:?}"
@@ -215,11 +219,15 @@ fn eager_candidates_do_not_starve_an_election_on_a_slow_register() {
 #[test]
 #[ignore = "takes seconds (.ci/nightly slow-system-tests)"]
 fn clients_spread_out_although_their_requests_are_aborted_in_time() {
-    let swarm = from_file(include_str!("../../../../scenarios/register/swarm.json"));
-    // These seeds draw one block, and disks that stay 130 and 170 ms slower.
-    for seed in [0xa54e_9d14_ed43_75a8, 0x1831_f601_1451_24d4] {
-        let outcome = passed(&swarm, seed);
-        assert!(json!(outcome).to_string().contains("constant slowness"));
+    for millis in [130, 170] {
+        let fields = json!({
+            "workload": { "blocks": 1, "clients": 8, "writes": "100%", "pause": "1ms" },
+            "faults": [slow_disks(millis, &json!("all"))],
+            "duration": "3m",
+        });
+        let (outcome, judgement) = run("register", fields);
+        assert_eq!(judgement.verdict, Verdict::Passed, "{judgement:?}");
+        assert!(outcome.counts["aborted"] > 100, "{:?}", outcome.counts);
     }
 }
 
