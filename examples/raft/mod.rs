@@ -73,7 +73,8 @@ fn more_seeds_catch_the_rarer_bugs() {
     // These need several elections in a row. The faults of real servers catch them, in the benchmark `plans`.
     let rarest = ["commits-old-terms", "snapshots-without-sessions"];
     let bugs = BUGS.into_iter().filter(|bug| !rarest.contains(bug));
-    simulation(3, TIMING).planted_bugs(bugs).assert_holds(0..700);
+    // `forgets-vote` is rare too: the first seed that catches it is 785.
+    simulation(3, TIMING).planted_bugs(bugs).assert_holds(0..800);
 }
 
 /// The planted bug needs an even number of servers: only then can two single changes have majorities that share none.
