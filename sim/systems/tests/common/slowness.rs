@@ -49,13 +49,9 @@ fn every_system_serves_under_slowness_or_names_its_obstacle() {
                 let fields = json!({ "cluster": { "nodes": nodes }, "settings": settings, "faults": faults, "duration": "3m" });
                 let (_, judgement) = run(system, fields.clone());
                 let is_excused = judgement.verdict == Verdict::Inconclusive
-                    && [
-                        "the lease is too short",
-                        "cannot carry the load",
-                        "does not carry its load",
-                    ]
-                    .iter()
-                    .any(|it| judgement.reasons[0].contains(it));
+                    && ["the lease is too short", "cannot carry the load"]
+                        .iter()
+                        .any(|it| judgement.reasons[0].contains(it));
                 assert!(
                     judgement.verdict == Verdict::Passed || is_excused,
                     "{system} {fields}: {judgement:?}"
