@@ -12,6 +12,9 @@ pub const NEVER_STANDS_ASIDE: &str = "leader-never-stands-aside";
 /// The candidates of `election` do not back off if they get in each other's way.
 pub const NEVER_BACKS_OFF: &str = "candidate-never-backs-off";
 
+/// The candidates of `election` back off only after a slow request or many aborted ones, and the owner of a period never does.
+pub const BACKS_OFF_LATE: &str = "backs-off-late";
+
 /// The resource of `election` refuses an act that waits for the disk, if a later period arrives meanwhile.
 pub const REFUSES_WAITING_ACT: &str = "resource-refuses-waiting-act";
 
@@ -68,6 +71,7 @@ macro_rules! bugs {
             REPEATS_WITHOUT_BACKOFF,
             GIVES_UP_AT_ONE_REFUSAL,
             EXPECTS_RELEASE_IN_ORDER,
+            BACKS_OFF_LATE,
             $($bug),*
         ]
     };

@@ -1,13 +1,15 @@
 //! The candidate: learns the owner of the latest period, asks for the next period when it is due, and leads while it
 //! may.
 
+use super::backoff::Backoff;
 use super::config::Config;
 use super::decree_service::DecreeService;
 use super::lapses::Lapses;
 use super::message::{Attempt, Call, Decree, Fact, Message, Reply, Ticket, Timer};
 use super::rules::Rules;
 use super::{Cx, ElectionProcess};
-use crate::behaviour::{IGNORES_SUCCESSORS, NEVER_BACKS_OFF, NEVER_STANDS_ASIDE};
+use crate::behaviour::{BACKS_OFF_LATE, IGNORES_SUCCESSORS, NEVER_BACKS_OFF, NEVER_STANDS_ASIDE};
+use crate::register::Conflict;
 use crate::starts::{StartCounter, StartNumber};
 use crate::{
     CallId, Deadline, DiskImage, DiskOutcome, Input, Layered, Layers, LocalTime, Machine, NodeId,
@@ -34,6 +36,9 @@ pub struct Candidate<D, R> {
     /// ownership too late.
     lead_until: Deadline,
     lapses: Lapses,
+    /// It only postpones a request, which a search may do anyway.
+    #[stable_hash(skip)]
+    backoff: Backoff,
     /// The decrees that this node has proposed since its start and that may still be decided. Each has the time until
     /// which the node may lead if it is decided.
     proposals: Vec<(Decree, Deadline)>,
@@ -69,6 +74,7 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
             others_may_ask_from: Deadline::PASSED,
             lead_until: Deadline::PASSED,
             lapses: Lapses::default(),
+            backoff: Backoff::default(),
             proposals: Vec::new(),
             pending_acts: Vec::new(),
             last_attempt: 0,
@@ -144,6 +150,7 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
         }
         let is_first_since_start = self.latest_decree.period == 0;
         self.latest_decree = latest;
+        self.backoff = Backoff::default();
         self.others_may_ask_from = if is_first_since_start && !config.rules.waits_after_start() {
             Deadline::PASSED
         } else {
@@ -184,12 +191,14 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
             return;
         }
         let now = cx.now();
+        if let Some(conflict) = self.agreement_service.take_conflict() {
+            self.back_off(config, conflict, now, cx);
+        }
+        // An owner that no longer leads pauses too. It may not know of a later period, whose owner it would keep aborting.
+        let is_pausing = self.backoff.is_pausing(now) && !self.leads(config, cx.me().node, now);
         // The owner of the latest period asks for the next one. Either it continues to lead, or it learned too late
         // that it owned this period.
         let is_owner = self.latest_decree.owner == cx.me().node;
-        if self.agreement_service.is_contended() && !cx.has_bug(NEVER_BACKS_OFF) {
-            self.back_off(config, now, cx);
-        }
         let is_due =
             is_owner && config.rules.renews_early() || self.others_may_ask_from.is_passed(now);
         let mut stands_aside = self.lapses.stands_aside(now);
@@ -197,19 +206,28 @@ impl<D: DecreeService, R: Rules> Candidate<D, R> {
             stands_aside = !stands_aside;
         }
         stands_aside = stands_aside && !cx.has_bug(NEVER_STANDS_ASIDE);
-        if is_due && !stands_aside {
+        if is_due && !stands_aside && !is_pausing {
             self.propose_next(config, now, cx);
         } else {
             cx.layer(|cx| self.agreement_service.look(&config.below, cx));
         }
     }
 
-    /// Lets a node other than the owner wait for a random part of a grant. A longer wait would delay the next leader more than
-    /// a period does.
-    fn back_off(&mut self, config: &Config<D, R>, now: LocalTime, cx: &mut Cx<'_, D, R>) {
-        const PARTS: NonZeroU32 = NonZeroU32::new(1_000).unwrap();
-        let pause = config.terms.grant.mul_div_floor(cx.pick(PARTS).into(), PARTS.get().into());
-        self.others_may_ask_from = self.others_may_ask_from.max(Deadline::after(now, pause));
+    fn back_off(
+        &mut self,
+        config: &Config<D, R>,
+        conflict: Conflict,
+        now: LocalTime,
+        cx: &mut Cx<'_, D, R>,
+    ) {
+        let grant = config.terms.grant;
+        if !cx.has_bug(BACKS_OFF_LATE) {
+            self.backoff.on_conflict(now, grant, cx);
+        } else if conflict == Conflict::Lasting && !cx.has_bug(NEVER_BACKS_OFF) {
+            const PARTS: NonZeroU32 = NonZeroU32::new(1_000).unwrap();
+            let pause = grant.mul_div_floor(cx.pick(PARTS).into(), PARTS.get().into());
+            self.others_may_ask_from = self.others_may_ask_from.max(Deadline::after(now, pause));
+        }
     }
 
     /// Asks for the next period. A repeated request has the same attempt number, and its time counts from the first

@@ -4,7 +4,7 @@ use super::message::{Attempt, Decree};
 use crate::consensus::{App, Consensus, ProposeError};
 use crate::disk_paxos::{self, DiskPaxos, InstanceNumber};
 use crate::paxos::{self, Paxos};
-use crate::register::{self, BlockId, Call, Register};
+use crate::register::{self, BlockId, Call, Conflict, Register};
 use crate::{Context, Machine, NodeId, StableHash};
 
 /// A service that decides one decree for each period. It does not depend on time.
@@ -25,10 +25,9 @@ pub trait DecreeService: Machine {
         let _ = (config, cx);
     }
 
-    /// Returns true if this node's last request was slow or one of many, and another node's request made it fail. The candidates must then
-    /// ask less often.
-    fn is_contended(&self) -> bool {
-        false
+    /// Returns the conflict, once, if another node's request has made this node's last request fail.
+    fn take_conflict(&mut self) -> Option<Conflict> {
+        None
     }
 }
 
@@ -62,8 +61,8 @@ impl<R: register::Rules> DecreeService for Register<Decree, R> {
         }
     }
 
-    fn is_contended(&self) -> bool {
-        self.is_upper_call_outrun
+    fn take_conflict(&mut self) -> Option<Conflict> {
+        self.upper_conflict.take()
     }
 }
 

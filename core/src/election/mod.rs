@@ -30,6 +30,7 @@
 //!
 //! **Limits.** A leader cannot resign. There is only one role, and all candidates have the same priority.
 
+mod backoff;
 mod candidate;
 mod config;
 mod decree_service;

@@ -12,8 +12,18 @@ use alloc::vec::Vec;
 /// The tries after which a call counts as slow. At the usual speed, it needs at most one.
 const SLOW_CALL_TRIES: u32 = 2;
 
-/// The number of calls in a row that others may outrun before this counts as contention, even if each call was fast.
+/// The number of aborted calls in a row that make a conflict last, even if each call was fast.
 const MAX_OUTRUN_CALLS: u8 = 32;
+
+/// Another coordinator has aborted a call of a layer above. Only the planted bug
+/// [`BACKS_OFF_LATE`](crate::behaviour::BACKS_OFF_LATE) tells the two kinds apart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Conflict {
+    /// The call was fast, and few before it were aborted.
+    Brief,
+    /// The call was slow, or the last of many that were aborted.
+    Lasting,
+}
 
 /// A call in progress.
 #[derive(Clone, Debug, PartialEq, Eq, StableHash)]
@@ -229,8 +239,10 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
             Phase::Order { .. } | Phase::Write { .. } if is_quorum(answers.received) => {
                 if id == UPPER_CALL {
                     self.outrun_count = self.outrun_count.saturating_add(1);
-                    self.is_upper_call_outrun |=
+                    let lasts =
                         try_count >= SLOW_CALL_TRIES || self.outrun_count >= MAX_OUTRUN_CALLS;
+                    self.upper_conflict =
+                        Some(if lasts { Conflict::Lasting } else { Conflict::Brief });
                 }
                 self.finish_operation(id, Reply::Aborted, cx);
             }

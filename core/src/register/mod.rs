@@ -48,6 +48,7 @@ pub mod rules;
 mod timeouts;
 
 pub use config::{Config, ConfigError, Settings};
+pub use coordinator::Conflict;
 pub use message::{BlockId, BlockState, Call, Message, Reply, Round, Ticket, Timer, Timestamp};
 pub use record::Record;
 pub use rules::{CorrectRules, Rules};
@@ -93,10 +94,10 @@ pub struct Register<V, R> {
     last_round: u32,
     /// The value of the block after the last call of a layer above that was not aborted.
     upper_value: Option<V>,
-    /// True if the last call of a layer above was slow or the last of many, and another coordinator got in its way.
+    /// The conflict that has ended the last call of a layer above.
     #[stable_hash(skip)]
-    pub(crate) is_upper_call_outrun: bool,
-    /// The number of such calls in a row, slow or not, in whose way another coordinator has got.
+    pub(crate) upper_conflict: Option<Conflict>,
+    /// The number of such conflicts in a row.
     #[stable_hash(skip)]
     outrun_count: u8,
     /// The factor for the tries of a call. It only postpones the end of a call, which a search may do anyway.
@@ -130,7 +131,7 @@ impl<V: OpaqueValue, R: Rules> Machine for Register<V, R> {
             highest_counter: 0,
             last_round: 0,
             upper_value: None,
-            is_upper_call_outrun: false,
+            upper_conflict: None,
             outrun_count: 0,
             timeouts: Timeouts::new(),
             rules: PhantomData,
@@ -236,7 +237,7 @@ impl<V: OpaqueValue, R: Rules> Register<V, R> {
         cx: &mut Context<'_, Self>,
     ) {
         self.operations.retain(|operation| operation.id != UPPER_CALL);
-        self.is_upper_call_outrun = false;
+        self.upper_conflict = None;
         self.on_call(config, UPPER_CALL, call, cx);
     }
 

@@ -112,7 +112,7 @@ fn the_worst_tolerated_clocks_keep_programs_apart() {
         .eventually("another node has taken over", TERM, move |cluster| {
             cluster.any(|node| node.lines().iter().any(is_second_start))
         })
-        .assert_holds(0..6);
+        .assert_holds(0..18);
 }
 
 /// The programs overlap in about a third of the seeds.

@@ -68,8 +68,8 @@ pub(crate) struct ServiceGuarantee<'r, M: Machine> {
     pub(crate) allowance: AllowanceOf<'r, M>,
     pub(crate) equal_settings: EqualSettingsOf<'r, M>,
     pub(crate) full_recovery: Option<FullRecovery>,
-    /// True if the run goes on for a further limit once all is well, so that a relapse shows.
-    pub(crate) awaits_relapse: bool,
+    /// The time for which the run goes on once all is well, so that a relapse shows.
+    pub(crate) relapse_watch: Option<Span>,
     /// The share of messages that the network loses without any fault.
     pub(crate) network_loss: Ratio,
     /// Returns false for a call that begins no wait.
@@ -88,7 +88,7 @@ impl<M: Machine> ServiceGuarantee<'_, M> {
             allowance: Box::new(|_, _| Span::ZERO),
             equal_settings: Box::new(|_| Vec::new()),
             full_recovery: None,
-            awaits_relapse: false,
+            relapse_watch: None,
             network_loss: Ratio::default(),
             awaits_service: |_, _| true,
             has_local_clients: false,

@@ -234,8 +234,10 @@ impl<M: Machine> Liveness<'_, M> {
 
     /// Returns true if a run whose checks are settled may end. The first time that all is well, the watch for a relapse begins.
     pub(crate) fn may_end(&mut self, view: View<'_, M>) -> bool {
-        if !self.needs_time(view) && std::mem::take(&mut self.guarantee.awaits_relapse) {
-            self.waits_until = Some(view.now().after(self.guarantee.calm_bound));
+        if !self.needs_time(view)
+            && let Some(watch) = self.guarantee.relapse_watch.take()
+        {
+            self.waits_until = Some(view.now().after(watch));
         }
         !self.needs_time(view)
     }

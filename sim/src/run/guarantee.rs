@@ -3,7 +3,7 @@
 use super::conclude::tallies;
 use crate::check::{Check, PropertyCounts, SufficientSets, View};
 use crate::liveness::{EachClientServed, Liveness, RequiredNodes, ServiceGuarantee, UnderSlowness};
-use crate::scenario::{Fault, Ratio};
+use crate::scenario::{Fault, Ratio, Scenario};
 use crate::system::staging::{bound_of_other_settings, nodes_with_equal_settings};
 use crate::system::{NodeKind, Setup, Slowness, System};
 use interregnum_core::{NodeSet, Span};
@@ -22,10 +22,11 @@ pub(super) fn liveness<'r, S: System>(
     seed: u64,
 ) -> Liveness<'r, S::Process> {
     let full_recovery = system.recovers_fully(setup);
-    let stated = full_recovery.filter(|recovery| recovery.is_stated);
     let is_chosen = seed % SEEDS_PER_RELAPSE == SEEDS_PER_RELAPSE - 1;
+    let awaits_relapse =
+        full_recovery.is_some() && (is_chosen || setup.scenario.calm.within.is_some());
     let property = system.service();
-    let bound = stated.map_or_else(|| system.calm_bound(setup), |recovery| recovery.within);
+    let bound = limit(system, setup);
     let is_of_service =
         |counts: &PropertyCounts| property.is_some_and(|it| it.id == counts.property.id);
     let bound_of_checks = tallies(checks).into_iter().find(is_of_service).and_then(|it| it.bound);
@@ -44,8 +45,7 @@ pub(super) fn liveness<'r, S: System>(
             })
         }),
         full_recovery,
-        awaits_relapse: full_recovery.is_some()
-            && (is_chosen || setup.scenario.calm.within.is_some()),
+        relapse_watch: awaits_relapse.then(|| limit_without_faults(system, setup)),
         network_loss,
         awaits_service: S::awaits_service,
         has_local_clients: system.membership().is_some_and(|it| it.has_local_clients()),
@@ -69,6 +69,19 @@ pub(super) fn liveness<'r, S: System>(
             indispensable: system.always_healed(setup),
         };
     Liveness::new(guarantee, Some(Box::new(required_nodes)))
+}
+
+/// Returns the time within which a client must be served.
+fn limit<S: System>(system: &S, setup: &Setup<'_, S>) -> Span {
+    let stated = system.recovers_fully(setup).filter(|recovery| recovery.is_stated);
+    stated.map_or_else(|| system.calm_bound(setup), |recovery| recovery.within)
+}
+
+/// A system may allow more time for each kind of fault that could occur. Without that, a run lasts equally long whether its
+/// faults are drawn or listed.
+fn limit_without_faults<S: System>(system: &S, setup: &Setup<'_, S>) -> Span {
+    let scenario = &Scenario { faults: Vec::new(), chaos: None, ..setup.scenario.clone() };
+    limit(system, &Setup { scenario, ..*setup })
 }
 
 /// Returns the check that no client is stuck, if the system promises that.

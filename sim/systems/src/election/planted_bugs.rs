@@ -57,6 +57,8 @@ interregnum_sim::planted_bugs! {
         "a leader turns clients away before its period is over";
     "E42" IgnoresSuccessors = "ignores-successors", caught by "limit":
         "a leader stands aside after each repeated lapse, although its successors have done no better";
+    "E45" BacksOffLate = "backs-off-late", caught by "limit":
+        "candidates abort each other's requests to a register for seconds, before they back off";
     "H1" HostAcksBeforeSync = "host-acks-before-sync", caught by "F3":
         "the host reports a sync as complete before the data is durable",
         or by [

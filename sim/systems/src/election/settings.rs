@@ -201,8 +201,8 @@ impl ElectionSettings {
 
     /// Returns n such that about one of 2^n requests succeeds while all candidates ask.
     ///
-    /// A register has no leader and no backoff: a request fails if another one begins during its first phase. Only the
-    /// random parts of the checks, delays and syncs keep the candidates apart. The factors are fitted to runs of 2 to 9
+    /// A register has no leader: a request fails if another one begins during its first phase. Until the candidates back
+    /// off, only the random parts of the checks, delays and syncs keep them apart. The factors are fitted to runs of 2 to 9
     /// nodes.
     fn contention(&self, scenario: &Scenario) -> u64 {
         if self.substrate != Substrate::Register || scenario.cluster.nodes == 1 {

@@ -2,8 +2,8 @@
 
 use super::run;
 use crate::support::{from_file, judged, passed, with};
-use interregnum_sim::outcome::Outcome;
 use interregnum_sim::outcome::verdict::Verdict;
+use interregnum_sim::outcome::{Outcome, Untested};
 use serde_json::{Value, json};
 
 fn slow_links(millis: u64) -> Value {
@@ -32,6 +32,7 @@ fn every_system_serves_under_slowness_or_names_its_obstacle() {
     for system in ["paxos", "paxos-lease", "register", "disk-paxos", "leadership", "recovery"] {
         systems.push((system, json!({})));
     }
+    let mut unexplained = Vec::new();
     for (system, settings) in systems {
         for (nodes, factor) in [(3, 1), (3, 3), (5, 1), (5, 3)] {
             let nodes = if system == "recovery" { nodes.max(4) } else { nodes };
@@ -47,18 +48,22 @@ fn every_system_serves_under_slowness_or_names_its_obstacle() {
             let restart = json!({ "at": "25s", "for": "1s", "crash": { "target": "all" } });
             for faults in faults.iter().flat_map(|slow| [json!([slow]), json!([slow, restart])]) {
                 let fields = json!({ "cluster": { "nodes": nodes }, "settings": settings, "faults": faults, "duration": "3m" });
-                let (_, judgement) = run(system, fields.clone());
+                let (outcome, judgement) = run(system, fields.clone());
+                let is_overloaded =
+                    outcome.caveats.iter().any(|it| it.untested == Some(Untested::Load));
+                let names_obstacle = |reason: &String| {
+                    reason.contains("the lease is too short")
+                        || reason.contains("cannot carry the load")
+                };
                 let is_excused = judgement.verdict == Verdict::Inconclusive
-                    && ["the lease is too short", "cannot carry the load"]
-                        .iter()
-                        .any(|it| judgement.reasons[0].contains(it));
-                assert!(
-                    judgement.verdict == Verdict::Passed || is_excused,
-                    "{system} {fields}: {judgement:?}"
-                );
+                    && (is_overloaded || names_obstacle(&judgement.reasons[0]));
+                if judgement.verdict != Verdict::Passed && !is_excused {
+                    unexplained.push(format!("{system} {fields}: {judgement:?}"));
+                }
             }
         }
     }
+    assert!(unexplained.is_empty(), "{}", unexplained.join("\n"));
 }
 
 #[test]
