@@ -67,7 +67,7 @@ pub(super) struct WorkHistory {
     /// The work from the end of the start to the first fault.
     healthy: Option<Work>,
     /// The last time at which a fault began or ended.
-    changed_at: Option<TrueTime>,
+    changed: Option<Mark>,
     /// That time, or the last one at which the calm phase was put off.
     latest: Option<Mark>,
     /// The time from which the promise is judged, once it has come.
@@ -98,42 +98,33 @@ impl<S: System> Run<'_, S> {
         self.timeline.observers.liveness.guarantee.full_recovery?.roles_of_sick_nodes
     }
 
-    fn promise_due_at(&self) -> Option<TrueTime> {
-        self.kept_roles()?;
-        Some(self.work.changed_at?.after(self.timeline.observers.liveness.guarantee.bound))
-    }
-
     /// Handles a fault that begins or ends.
     pub(super) fn note_change_of_faults(&mut self) {
         let mark = self.mark();
         let time = mark.at.since(self.timeline.observers.measures.began_at());
         self.work.healthy.get_or_insert(Work { amount: mark.amount, time });
-        self.work.changed_at = Some(mark.at);
+        self.work.changed = Some(mark);
         self.work.latest = Some(mark);
         self.work.judged_from = None;
-        if let Some(due_at) = self.promise_due_at() {
-            let may_wait = self.plan.calm_waits_up_to.is_some();
-            self.next_look_at = self.next_look_at.min(if may_wait { mark.at } else { due_at });
+        if self.kept_roles().is_some() {
+            self.next_look_at = self.next_look_at.min(mark.at);
         }
     }
 
     /// Follows the work and the roles while the promise is judged. Returns the time of the next look.
     pub(super) fn look_at_sick_nodes(&mut self, next_tick: TrueTime) -> TrueTime {
-        let due_at = self.promise_due_at().filter(|_| self.calm_since.is_none());
-        let Some(due_at) = due_at else { return TrueTime::NEVER };
-        let now = self.timeline.time();
-        if now < due_at && self.plan.calm_waits_up_to.is_none() {
-            return due_at;
-        }
-        if now >= due_at && self.work.judged_from.is_none() {
-            self.work.judged_from = Some(self.mark());
+        let changed = self.work.changed.filter(|_| self.calm_since.is_none());
+        let Some((changed, roles)) = changed.zip(self.kept_roles()) else { return TrueTime::NEVER };
+        let now = self.mark();
+        // The cluster cannot begin to cope while a sick node keeps its role, so that time is no part of the limit.
+        if now.since(changed).time >= self.timeline.observers.liveness.guarantee.bound {
+            self.work.judged_from.get_or_insert(now);
         }
         let sick = self.sick_minorities().into_iter().fold(NodeSet::EMPTY, NodeSet::union);
-        let roles = self.kept_roles().unwrap_or_default().iter();
-        let mut holders = roles.flat_map(|role| self.view().processes_in_role(role, None));
+        let mut holders = roles.iter().flat_map(|role| self.view().processes_in_role(role, None));
         let has_sick_holder = holders.any(|holder| sick.contains(holder.node));
-        self.work.excused = self.mark().excused;
-        self.work.excused_since = has_sick_holder.then_some(now);
+        self.work.excused = now.excused;
+        self.work.excused_since = has_sick_holder.then_some(now.at);
         if sick.is_empty() { TrueTime::NEVER } else { next_tick }
     }
 
@@ -170,7 +161,7 @@ impl<S: System> Run<'_, S> {
         if copes || !is_owed || time_left == Span::ZERO {
             return None;
         }
-        let time = mark.at.since(self.work.changed_at?).mul_div_ceil(1, 2);
+        let time = mark.at.since(self.work.changed?.at).mul_div_ceil(1, 2);
         let time = time.max(super::TICK_INTERVAL).min(time_left);
         self.work.waited = self.work.waited + time;
         self.work.latest = Some(mark);
@@ -218,12 +209,14 @@ impl<S: System> Run<'_, S> {
         if !is_comparable || self.work.healthy.is_some_and(is_normal) {
             return;
         }
+        let changed_at = self.work.changed.unwrap_or(from).at;
         let comparison = TwinComparison {
             twins: minorities.iter().map(|nodes| self.view().dead_twin(*nodes)).collect(),
             minorities,
             seed: self.seed,
-            changed_at: self.work.changed_at.unwrap_or(from.at),
+            changed_at,
             period: from.at..now.at,
+            time_of_twin: now.at.since(changed_at.after(observers.liveness.guarantee.bound)),
             work,
             unit: if observers.measures.kept_steps().is_some() { "steps" } else { "calls" },
         };
@@ -305,6 +298,8 @@ struct TwinComparison {
     seed: u64,
     changed_at: TrueTime,
     period: Range<TrueTime>,
+    /// The time in which a twin counts its work. It is longer than the period if a sick node has kept a role.
+    time_of_twin: Span,
     work: Work,
     unit: &'static str,
 }
@@ -322,8 +317,7 @@ impl Comparison for TwinComparison {
                 if amount < MIN_WORK {
                     return Damage::Incomparable;
                 }
-                let time = self.period.end.since(self.period.start);
-                if self.work.is_half_of(Work { amount, time }) {
+                if self.work.is_half_of(Work { amount, time: self.time_of_twin }) {
                     return Damage::None;
                 }
                 if amount < least.0 {
@@ -334,6 +328,8 @@ impl Comparison for TwinComparison {
         let [from, until] = [self.period.start, self.period.end]
             .map(|at| Span::millis(at.since(TrueTime::ZERO).as_nanos() / 1_000_000));
         let (amount, nodes) = least;
+        let time = self.period.end.since(self.period.start);
+        let amount = time.mul_div_floor(amount, self.time_of_twin.as_nanos().max(1)).as_nanos();
         Damage::Found(format!(
             "beside its faults, the cluster completes {} {} from {from} to {until}; it completes at least {amount} after a crash of {} instead",
             self.work.amount,

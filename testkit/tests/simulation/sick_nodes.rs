@@ -54,6 +54,24 @@ fn a_sick_node_may_keep_a_role_that_the_test_names() {
 }
 
 #[test]
+fn the_limit_begins_when_a_sick_node_has_lost_its_role() {
+    // The role ends after 3 s, and this cluster copes 0.9 s later.
+    let copes: Script = |node, input, cx| match node.number {
+        ..190 => replica::<true>(node, input, cx),
+        _ => replica::<false>(node, input, cx),
+    };
+    let test = |script, millis| {
+        with_late_node(script)
+            .role("founder", |node| node.number < 150)
+            .works_beside_sick_nodes(&["founder"])
+            .lasting(Span::millis(millis))
+    };
+    test(copes, 4_200).assert_holds(0..1);
+    test(copes, 5_500).assert_holds(0..1);
+    failure(test(replica::<true>, 5_500), 0..1, &["`sick nodes`"]);
+}
+
+#[test]
 #[ignore = "needs several seconds (.ci/run)"]
 fn the_calm_phase_can_wait_until_the_promise_is_judged() {
     let short = |script| with_late_node(script).works_beside_sick_nodes(&[]).lasting(LIMIT);
