@@ -58,8 +58,9 @@ fn a_period_must_outlast_its_decision() {
 
 #[test]
 fn candidates_that_ask_too_often_abort_each_other() {
-    let fields = json!({ "network": { "delay": constant("300ms") } });
-    assert_too_short(fields, "grant", "8s");
+    // No pause is longer than a grant, and that is too short to keep so many candidates apart.
+    let fields = json!({ "cluster": { "nodes": 9 }, "network": { "delay": constant("450ms") } });
+    assert_too_short(fields, "grant", "20s");
 }
 
 #[test]
