@@ -7,7 +7,7 @@ use super::faults::ineffective_faults::IN_BREAK;
 use super::known_failures::{KnownFailures, describe_known};
 use super::observers::Observations;
 use super::queue_watch::{QueueWatch, traffic_table};
-use super::sick_nodes::WORK_WHILE_SICK;
+use super::sick_nodes::{TIME_WHILE_SICK, WORK_WHILE_SICK};
 use super::view::RunView;
 use crate::check::common::{LIMIT, SCRIPT, SICK_NODES};
 use crate::check::planted_bugs::DEVIATIONS;
@@ -71,7 +71,8 @@ impl<S: System> Run<'_, S> {
             seen.tallies.push(counts);
         }
         if let Some((work, is_judged)) = self.work.result {
-            add_count(&mut seen.counts, WORK_WHILE_SICK, work);
+            add_count(&mut seen.counts, WORK_WHILE_SICK, work.amount);
+            add_count(&mut seen.counts, TIME_WHILE_SICK, work.time.as_nanos() / 1_000_000);
             if is_judged {
                 let mut counts = PropertyCounts::new(&SICK_NODES);
                 counts.exercised(self.calm_since.unwrap_or(now));

@@ -30,11 +30,12 @@ pub(super) fn liveness<'r, S: System>(
     let is_of_service =
         |counts: &PropertyCounts| property.is_some_and(|it| it.id == counts.property.id);
     let bound_of_checks = tallies(checks).into_iter().find(is_of_service).and_then(|it| it.bound);
+    let calm_bound = bound.max(bound_of_checks.unwrap_or_default());
     let of_settings = bound_of_other_settings(system, setup);
     let guarantee = ServiceGuarantee {
         property,
         bound,
-        calm_bound: bound.max(bound_of_checks.unwrap_or_default()),
+        calm_bound,
         under_slowness: Box::new(|faults| under_slowness(system, setup, faults)),
         allowance: Box::new(move |view, delays| {
             reported_allowance::<S>(view).min(system.longest_allowance(setup, delays)) + of_settings
@@ -45,7 +46,7 @@ pub(super) fn liveness<'r, S: System>(
             })
         }),
         full_recovery,
-        relapse_watch: awaits_relapse.then(|| limit_without_faults(system, setup)),
+        relapse_watch: awaits_relapse.then(|| calm_bound - time_for_faults(system, setup)),
         network_loss,
         awaits_service: S::awaits_service,
         has_local_clients: system.membership().is_some_and(|it| it.has_local_clients()),
@@ -77,11 +78,11 @@ fn limit<S: System>(system: &S, setup: &Setup<'_, S>) -> Span {
     stated.map_or_else(|| system.calm_bound(setup), |recovery| recovery.within)
 }
 
-/// A system may allow more time for each kind of fault that could occur. Without that, a run lasts equally long whether its
-/// faults are drawn or listed.
-fn limit_without_faults<S: System>(system: &S, setup: &Setup<'_, S>) -> Span {
+/// Returns the part of the limit that a system adds for the kinds of faults that could occur. Without that part, a run lasts
+/// equally long whether its faults are drawn or listed.
+fn time_for_faults<S: System>(system: &S, setup: &Setup<'_, S>) -> Span {
     let scenario = &Scenario { faults: Vec::new(), chaos: None, ..setup.scenario.clone() };
-    limit(system, &Setup { scenario, ..*setup })
+    limit(system, setup) - limit(system, &Setup { scenario, ..*setup })
 }
 
 /// Returns the check that no client is stuck, if the system promises that.

@@ -17,8 +17,11 @@ use crate::system::configured::ConfiguredSystem as _;
 use interregnum_core::{NodeSet, Span};
 use std::ops::Range;
 
-/// The count of the work that a run has done from one limit after its last fault began.
+/// The count of the work that a run has done while the promise was judged.
 pub(super) const WORK_WHILE_SICK: &str = "work_while_sick";
+
+/// The count of the time for that work. A twin may have another limit, and no role can postpone it.
+pub(super) const TIME_WHILE_SICK: &str = "ms_while_sick";
 
 /// Less work than this is a matter of chance, and no standard.
 const MIN_WORK: u64 = 30;
@@ -31,10 +34,10 @@ const MAX_TWINS: usize = 4;
 
 /// The steps that a job has kept, or else the calls that were served, in some time.
 #[derive(Clone, Copy, Debug, Default)]
-struct Work {
-    amount: u64,
+pub(super) struct Work {
+    pub(super) amount: u64,
     /// The time in which work was owed.
-    time: Span,
+    pub(super) time: Span,
 }
 
 impl Work {
@@ -67,8 +70,11 @@ pub(super) struct WorkHistory {
     /// The work from the end of the start to the first fault.
     healthy: Option<Work>,
     /// The last time at which a fault began or ended.
-    changed: Option<Mark>,
-    /// That time, or the last one at which the calm phase was put off.
+    changed_at: Option<TrueTime>,
+    /// The first time since then at which no sick node had a role that it may keep. The limit begins then, because the
+    /// cluster may still need a failover.
+    copes_from: Option<TrueTime>,
+    /// The time of the last change, or the last one at which the calm phase was put off.
     latest: Option<Mark>,
     /// The time from which the promise is judged, once it has come.
     judged_from: Option<Mark>,
@@ -79,7 +85,7 @@ pub(super) struct WorkHistory {
     /// The time for which the calm phase has been put off.
     waited: Span,
     /// The work while the promise was judged, and true if it has been.
-    pub(super) result: Option<(u64, bool)>,
+    pub(super) result: Option<(Work, bool)>,
     /// True if the run is compared with its twin. A run of tokio programs can have only one comparison.
     pub(super) has_twin: bool,
 }
@@ -103,7 +109,8 @@ impl<S: System> Run<'_, S> {
         let mark = self.mark();
         let time = mark.at.since(self.timeline.observers.measures.began_at());
         self.work.healthy.get_or_insert(Work { amount: mark.amount, time });
-        self.work.changed = Some(mark);
+        self.work.changed_at = Some(mark.at);
+        self.work.copes_from = None;
         self.work.latest = Some(mark);
         self.work.judged_from = None;
         if self.kept_roles().is_some() {
@@ -113,18 +120,21 @@ impl<S: System> Run<'_, S> {
 
     /// Follows the work and the roles while the promise is judged. Returns the time of the next look.
     pub(super) fn look_at_sick_nodes(&mut self, next_tick: TrueTime) -> TrueTime {
-        let changed = self.work.changed.filter(|_| self.calm_since.is_none());
-        let Some((changed, roles)) = changed.zip(self.kept_roles()) else { return TrueTime::NEVER };
+        let is_watched = self.work.changed_at.is_some() && self.calm_since.is_none();
+        let Some(roles) = self.kept_roles().filter(|_| is_watched) else { return TrueTime::NEVER };
         let now = self.mark();
-        // The cluster cannot begin to cope while a sick node keeps its role, so that time is no part of the limit.
-        if now.since(changed).time >= self.timeline.observers.liveness.guarantee.bound {
-            self.work.judged_from.get_or_insert(now);
-        }
         let sick = self.sick_minorities().into_iter().fold(NodeSet::EMPTY, NodeSet::union);
         let mut holders = roles.iter().flat_map(|role| self.view().processes_in_role(role, None));
         let has_sick_holder = holders.any(|holder| sick.contains(holder.node));
         self.work.excused = now.excused;
         self.work.excused_since = has_sick_holder.then_some(now.at);
+        if !has_sick_holder {
+            self.work.copes_from.get_or_insert(now.at);
+        }
+        let limit = self.timeline.observers.liveness.guarantee.bound;
+        if self.work.copes_from.is_some_and(|from| now.at.since(from) >= limit) {
+            self.work.judged_from.get_or_insert(now);
+        }
         if sick.is_empty() { TrueTime::NEVER } else { next_tick }
     }
 
@@ -161,7 +171,7 @@ impl<S: System> Run<'_, S> {
         if copes || !is_owed || time_left == Span::ZERO {
             return None;
         }
-        let time = mark.at.since(self.work.changed?.at).mul_div_ceil(1, 2);
+        let time = mark.at.since(self.work.changed_at?).mul_div_ceil(1, 2);
         let time = time.max(super::TICK_INTERVAL).min(time_left);
         self.work.waited = self.work.waited + time;
         self.work.latest = Some(mark);
@@ -191,7 +201,7 @@ impl<S: System> Run<'_, S> {
         choices
     }
 
-    /// Judges the promise at the end of the faults, if they have not changed for one limit and a half.
+    /// Judges the promise at the end of the faults, if work has been owed for half a limit.
     #[cold]
     pub(super) fn judge_sick_nodes(&mut self) {
         let Some(from) = self.work.judged_from else { return };
@@ -204,25 +214,23 @@ impl<S: System> Run<'_, S> {
         }
         let is_comparable =
             self.owes_work() && work.time >= observers.liveness.guarantee.bound.mul_div_floor(1, 2);
-        self.work.result = Some((work.amount, is_comparable));
+        self.work.result = Some((work, is_comparable));
         let is_normal = |healthy: Work| healthy.amount >= MIN_WORK && work.is_half_of(healthy);
         if !is_comparable || self.work.healthy.is_some_and(is_normal) {
             return;
         }
-        let changed_at = self.work.changed.unwrap_or(from).at;
         let comparison = TwinComparison {
             twins: minorities.iter().map(|nodes| self.view().dead_twin(*nodes)).collect(),
             minorities,
             seed: self.seed,
-            changed_at,
+            changed_at: self.work.changed_at.unwrap_or(from.at),
             period: from.at..now.at,
-            time_of_twin: now.at.since(changed_at.after(observers.liveness.guarantee.bound)),
             work,
             unit: if observers.measures.kept_steps().is_some() { "steps" } else { "calls" },
         };
         self.work.has_twin = true;
         let is_judged = self.compare(&SICK_NODES, Box::new(comparison));
-        self.work.result = Some((work.amount, is_judged));
+        self.work.result = Some((work, is_judged));
     }
 }
 
@@ -298,28 +306,29 @@ struct TwinComparison {
     seed: u64,
     changed_at: TrueTime,
     period: Range<TrueTime>,
-    /// The time in which a twin counts its work. It is longer than the period if a sick node has kept a role.
-    time_of_twin: Span,
     work: Work,
     unit: &'static str,
 }
 
 impl Comparison for TwinComparison {
     fn find_damage(&self, run: &RunReference<'_>) -> Damage {
+        let period = self.period.end.since(self.period.start);
         let mut least = (u64::MAX, NodeSet::EMPTY);
         for number in 0..TWIN_RUNS {
             for (twin, nodes) in self.twins.iter().zip(&self.minorities) {
                 let fork = (number > 0).then_some((self.changed_at.after(Span::nanos(1)), number));
                 // If a twin fails itself, other seeds find that failure with a simpler story.
                 let outcome = run(twin, self.seed, fork).filter(|it| it.observed == Observed::Held);
-                let amount = outcome.and_then(|it| it.counts.get(WORK_WHILE_SICK).copied());
-                let amount = amount.unwrap_or(0);
+                let counts = outcome.map(|it| it.counts).unwrap_or_default();
+                let count = |name| counts.get(name).copied().unwrap_or(0);
+                let (amount, time) = (count(WORK_WHILE_SICK), Span::millis(count(TIME_WHILE_SICK)));
                 if amount < MIN_WORK {
                     return Damage::Incomparable;
                 }
-                if self.work.is_half_of(Work { amount, time: self.time_of_twin }) {
+                if self.work.is_half_of(Work { amount, time }) {
                     return Damage::None;
                 }
+                let amount = period.mul_div_floor(amount, time.as_nanos().max(1)).as_nanos();
                 if amount < least.0 {
                     least = (amount, *nodes);
                 }
@@ -328,8 +337,6 @@ impl Comparison for TwinComparison {
         let [from, until] = [self.period.start, self.period.end]
             .map(|at| Span::millis(at.since(TrueTime::ZERO).as_nanos() / 1_000_000));
         let (amount, nodes) = least;
-        let time = self.period.end.since(self.period.start);
-        let amount = time.mul_div_floor(amount, self.time_of_twin.as_nanos().max(1)).as_nanos();
         Damage::Found(format!(
             "beside its faults, the cluster completes {} {} from {from} to {until}; it completes at least {amount} after a crash of {} instead",
             self.work.amount,
