@@ -40,11 +40,6 @@ fn with_late_node(script: Script) -> Simulation<Node> {
     cluster(script).faults([late]).lasting(Span::secs(4))
 }
 
-/// Requires the failure without reducing it, which would take many seconds.
-fn assert_is_too_slow(simulation: Simulation<Node>, seeds: Range<u64>) {
-    simulation.known_failures(["sick nodes"]).assert_holds(seeds);
-}
-
 #[test]
 fn a_cluster_that_waits_for_a_late_node_is_worse_than_its_dead_twin() {
     with_late_node(replica::<true>).assert_holds(0..3);
@@ -73,7 +68,7 @@ fn the_limit_begins_when_a_sick_node_has_lost_its_role() {
     };
     test(copes, 4_200).assert_holds(0..1);
     test(copes, 5_500).assert_holds(0..1);
-    assert_is_too_slow(test(replica::<true>, 5_500), 0..1);
+    failure(test(replica::<true>, 5_500), 0..1, &["`sick nodes`"]);
 }
 
 #[test]
@@ -82,7 +77,7 @@ fn the_calm_phase_can_wait_until_the_promise_is_judged() {
     let short = |script| with_late_node(script).works_beside_sick_nodes(&[]).lasting(LIMIT);
     let waits = |it: &mut Scenario| it.calm.waits_up_to = Some(Duration(Span::secs(3)));
     short(replica::<true>).assert_holds(0..1);
-    assert_is_too_slow(short(replica::<true>).edit_scenario(waits), 0..1);
+    failure(short(replica::<true>).edit_scenario(waits), 0..1, &["`sick nodes`"]);
     short(replica::<false>).edit_scenario(waits).assert_holds(0..1);
 }
 
@@ -91,6 +86,6 @@ fn the_calm_phase_can_wait_until_the_promise_is_judged() {
 fn random_faults_go_through_a_lasting_delay() {
     let random =
         |script| cluster(script).works_beside_sick_nodes(&[]).random_faults([ChaosKind::Delay]);
-    assert_is_too_slow(random(replica::<true>), 0..60);
+    failure(random(replica::<true>), 0..60, &["`sick nodes`"]);
     random(replica::<false>).assert_holds(0..60);
 }
