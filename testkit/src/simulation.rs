@@ -881,8 +881,7 @@ impl<M: Machine, F: Frontend<M>> Simulation<M, F> {
     /// Requires that sick nodes cost little more than dead ones. From one limit of [`Self::recovers_fully`] after a minority has
     /// fallen sick, the cluster must serve at least half as many calls as it does if those nodes crash instead.
     ///
-    /// No work is owed while a sick node has one of the [roles](Self::role) in `kept_roles`. If it has one at first, the
-    /// limit begins when it loses that.
+    /// While a sick node has one of the [roles](Self::role) in `kept_roles`, no work is owed and no limit runs.
     ///
     /// # Panics
     /// If the test has not yet called `recovers_fully`, or has not yet declared one of these roles.

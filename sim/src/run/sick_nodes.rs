@@ -70,11 +70,8 @@ pub(super) struct WorkHistory {
     /// The work from the end of the start to the first fault.
     healthy: Option<Work>,
     /// The last time at which a fault began or ended.
-    changed_at: Option<TrueTime>,
-    /// The first time since then at which no sick node had a role that it may keep. The limit begins then, because the
-    /// cluster may still need a failover.
-    copes_from: Option<TrueTime>,
-    /// The time of the last change, or the last one at which the calm phase was put off.
+    changed: Option<Mark>,
+    /// That time, or the last one at which the calm phase was put off.
     latest: Option<Mark>,
     /// The time from which the promise is judged, once it has come.
     judged_from: Option<Mark>,
@@ -109,8 +106,7 @@ impl<S: System> Run<'_, S> {
         let mark = self.mark();
         let time = mark.at.since(self.timeline.observers.measures.began_at());
         self.work.healthy.get_or_insert(Work { amount: mark.amount, time });
-        self.work.changed_at = Some(mark.at);
-        self.work.copes_from = None;
+        self.work.changed = Some(mark);
         self.work.latest = Some(mark);
         self.work.judged_from = None;
         if self.kept_roles().is_some() {
@@ -120,21 +116,18 @@ impl<S: System> Run<'_, S> {
 
     /// Follows the work and the roles while the promise is judged. Returns the time of the next look.
     pub(super) fn look_at_sick_nodes(&mut self, next_tick: TrueTime) -> TrueTime {
-        let is_watched = self.work.changed_at.is_some() && self.calm_since.is_none();
-        let Some(roles) = self.kept_roles().filter(|_| is_watched) else { return TrueTime::NEVER };
+        let changed = self.work.changed.filter(|_| self.calm_since.is_none());
+        let Some((changed, roles)) = changed.zip(self.kept_roles()) else { return TrueTime::NEVER };
         let now = self.mark();
+        // A failover may follow each term of a sick node, so these terms are no part of the limit.
+        if now.since(changed).time >= self.timeline.observers.liveness.guarantee.bound {
+            self.work.judged_from.get_or_insert(now);
+        }
         let sick = self.sick_minorities().into_iter().fold(NodeSet::EMPTY, NodeSet::union);
         let mut holders = roles.iter().flat_map(|role| self.view().processes_in_role(role, None));
         let has_sick_holder = holders.any(|holder| sick.contains(holder.node));
         self.work.excused = now.excused;
         self.work.excused_since = has_sick_holder.then_some(now.at);
-        if !has_sick_holder {
-            self.work.copes_from.get_or_insert(now.at);
-        }
-        let limit = self.timeline.observers.liveness.guarantee.bound;
-        if self.work.copes_from.is_some_and(|from| now.at.since(from) >= limit) {
-            self.work.judged_from.get_or_insert(now);
-        }
         if sick.is_empty() { TrueTime::NEVER } else { next_tick }
     }
 
@@ -171,7 +164,7 @@ impl<S: System> Run<'_, S> {
         if copes || !is_owed || time_left == Span::ZERO {
             return None;
         }
-        let time = mark.at.since(self.work.changed_at?).mul_div_ceil(1, 2);
+        let time = mark.at.since(self.work.changed?.at).mul_div_ceil(1, 2);
         let time = time.max(super::TICK_INTERVAL).min(time_left);
         self.work.waited = self.work.waited + time;
         self.work.latest = Some(mark);
@@ -223,7 +216,7 @@ impl<S: System> Run<'_, S> {
             twins: minorities.iter().map(|nodes| self.view().dead_twin(*nodes)).collect(),
             minorities,
             seed: self.seed,
-            changed_at: self.work.changed_at.unwrap_or(from.at),
+            changed_at: self.work.changed.unwrap_or(from).at,
             period: from.at..now.at,
             work,
             unit: if observers.measures.kept_steps().is_some() { "steps" } else { "calls" },

@@ -54,8 +54,8 @@ impl FullRecovery {
         Self { serves_each_client: false, ..self }
     }
 
-    /// Also promises that a minority of sick nodes costs at most half of the work that is possible if they are dead. No work is
-    /// owed while a sick node has one of `kept_roles`. If it has one at first, the limit begins when it loses that.
+    /// Also promises that a minority of sick nodes costs at most half of the work that is possible if they are dead. While a sick
+    /// node has one of `kept_roles`, no work is owed and no limit runs.
     #[must_use]
     pub const fn working_beside_sick_nodes(self, kept_roles: &'static [&'static str]) -> Self {
         Self { roles_of_sick_nodes: Some(kept_roles), ..self }

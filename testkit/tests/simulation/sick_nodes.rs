@@ -54,15 +54,15 @@ fn a_sick_node_may_keep_a_role_that_the_test_names() {
 }
 
 #[test]
-fn the_limit_begins_when_a_sick_node_has_lost_its_role() {
-    // The role ends after 3 s, and this cluster copes 0.9 s later.
+fn no_limit_runs_while_a_sick_node_has_its_role() {
+    // The role lapses briefly after 1 s and ends after 3 s. This cluster copes 0.8 s later.
     let copes: Script = |node, input, cx| match node.number {
-        ..190 => replica::<true>(node, input, cx),
+        ..185 => replica::<true>(node, input, cx),
         _ => replica::<false>(node, input, cx),
     };
     let test = |script, millis| {
         with_late_node(script)
-            .role("founder", |node| node.number < 150)
+            .role("founder", |node| matches!(node.number, ..50 | 56..150))
             .works_beside_sick_nodes(&["founder"])
             .lasting(Span::millis(millis))
     };
