@@ -322,7 +322,15 @@ impl Story {
                 offer.rank.take_if(|rank| *rank > selection::REPEAT + MAX_UNFOLDED);
             }
         }
-        select(&offers, room, size)
+        // The words about the repeats of a moment are known only after the selection, and may need one more row.
+        let mut planned = room;
+        loop {
+            let moments = select(&offers, planned, size);
+            if planned == 0 || moments.iter().map(size).sum::<usize>() <= room {
+                return moments;
+            }
+            planned -= 1;
+        }
     }
 
     /// Formats the time of a moment, so that the times of the story line up.
