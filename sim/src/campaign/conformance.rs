@@ -5,7 +5,7 @@
 
 use crate::campaign::audit::{PrepareBugError, PreparedBug, try_planted_bug};
 use crate::campaign::{Campaign, RepeatedRuns, Seeds};
-use crate::check::common::PANIC;
+use crate::check::common::{LIMIT, PANIC, SICK_NODES};
 use crate::check::{BugExemption, PlantedBug, Property};
 use crate::cluster::HostBug;
 use crate::cluster::rare_paths::RARE_PATH_PREFIX;
@@ -17,6 +17,7 @@ use crate::registry::{
     AnySystem, LoadedScenario, Registry, common_counter_names, load_scenario, system_counter_names,
 };
 use crate::run::monitor::Monitor;
+use crate::run::{TIME_WHILE_SICK, WORK_WHILE_SICK};
 use crate::scenario::search::{ExploreSettings, Reductions};
 use crate::scenario::{LocatedMistake, Scenario};
 use rayon::{ThreadPool, ThreadPoolBuilder};
@@ -108,7 +109,7 @@ fn check_ids(
             problems.push(format!("{id}: another row has this id or plants {bug}, too"));
         }
     }
-    known_properties.insert(PANIC.id);
+    known_properties.extend([PANIC.id, LIMIT.id, SICK_NODES.id]);
     for PlantedBug { id, expected, also, .. } in planted_bugs {
         let catching = also.iter().map(|(property, _)| property).chain([expected]);
         let unknown = catching.filter(|property| !known_properties.contains(**property));
@@ -285,6 +286,7 @@ impl Coverage {
             [common_counter_names(), system_counter_names(system), properties.clone()].concat();
         let is_known = |name: &str| {
             known.contains(&name)
+                || [SICK_NODES.id, WORK_WHILE_SICK, TIME_WHILE_SICK].contains(&name)
                 || name.starts_with("probe:")
                 || name.starts_with(RARE_PATH_PREFIX)
         };

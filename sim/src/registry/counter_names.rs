@@ -5,7 +5,7 @@ use crate::cluster::event::EventKind;
 use crate::measure::table::{Definition, MEASURES, Topic};
 use crate::outcome::verdict::CLIENTS_NEVER_SERVED;
 use crate::registry::AnySystem;
-use crate::run::{SERVED_UNDER_LOSS, WALL_CLOCK_READ};
+use crate::run::{SERVED_UNDER_LOSS, TIME_WHILE_SICK, WALL_CLOCK_READ, WORK_WHILE_SICK};
 use crate::scenario::{Members, Scenario};
 use crate::system::MeasureUnit;
 use serde_json::{Value, json};
@@ -33,9 +33,11 @@ const COUNTS_OF_RUNS: &[(&str, &str)] = &[
     (DEVIATIONS, "The times that the planted bug acted."),
 ];
 
-/// The counts that only changing members and real programs have.
+/// The counts that only changing members, sick nodes and real programs have.
 const COUNTS_OF_SOME_RUNS: &[(&str, &str)] = &[
     (Members::COUNT, "The changes of members that were completed."),
+    (WORK_WHILE_SICK, "The served calls or kept steps by which `sick nodes` is judged."),
+    (TIME_WHILE_SICK, "The time in which that work was owed, in milliseconds."),
     (
         "program_exits",
         "The times that a real program ended by itself, and not in obedience to `SIGTERM`.",

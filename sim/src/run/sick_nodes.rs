@@ -18,10 +18,10 @@ use interregnum_core::{NodeSet, Span};
 use std::ops::Range;
 
 /// The count of the work that a run has done while the promise was judged.
-pub(super) const WORK_WHILE_SICK: &str = "work_while_sick";
+pub(crate) const WORK_WHILE_SICK: &str = "work_while_sick";
 
 /// The count of the time for that work. A twin may have another limit, and no role can postpone it.
-pub(super) const TIME_WHILE_SICK: &str = "ms_while_sick";
+pub(crate) const TIME_WHILE_SICK: &str = "ms_while_sick";
 
 /// Less work than this is a matter of chance, and no standard.
 const MIN_WORK: u64 = 30;
