@@ -3,7 +3,7 @@
 use super::run;
 use crate::support::{from_file, judged, passed, with};
 use interregnum_sim::outcome::verdict::Verdict;
-use interregnum_sim::outcome::{Outcome, Untested};
+use interregnum_sim::outcome::{Caveat, Outcome, Untested};
 use serde_json::{Value, json};
 
 fn slow_links(millis: u64) -> Value {
@@ -21,6 +21,22 @@ fn busy_nodes(millis: u64) -> Value {
 fn longest_outage_after(outcome: &Outcome, seconds: u64) -> u64 {
     let outages = outcome.latency.outages.iter().filter(|it| it.at_ns >= seconds * 1_000_000_000);
     outages.map(|outage| outage.lasted_ns).max().unwrap_or(0)
+}
+
+/// The end of a run may cut a long wait short. Returns true if a run that is twice as long leaves no doubt about its first half.
+fn ends_its_wait_in_time(system: &str, fields: &Value) -> bool {
+    let (outcome, judgement) = run(system, with(fields, "duration", json!("6m")));
+    let is_late_wait = |caveat: &Caveat| {
+        caveat.untested == Some(Untested::Wait { has_proof: false })
+            && caveat.at_ns > 180_000_000_000
+    };
+    match judgement.verdict {
+        Verdict::Passed => true,
+        Verdict::Inconclusive => {
+            judgement.reasons.len() == outcome.caveats.iter().filter(|it| is_late_wait(it)).count()
+        }
+        Verdict::Failed => false,
+    }
 }
 
 #[test]
@@ -56,7 +72,9 @@ fn every_system_serves_under_slowness_or_names_its_obstacle() {
                         || reason.contains("cannot carry the load")
                 };
                 let is_excused = judgement.verdict == Verdict::Inconclusive
-                    && (is_overloaded || names_obstacle(&judgement.reasons[0]));
+                    && (is_overloaded
+                        || names_obstacle(&judgement.reasons[0])
+                        || ends_its_wait_in_time(system, &fields));
                 if judgement.verdict != Verdict::Passed && !is_excused {
                     unexplained.push(format!("{system} {fields}: {judgement:?}"));
                 }

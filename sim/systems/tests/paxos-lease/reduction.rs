@@ -44,7 +44,8 @@ fn reduce_failures(count: usize) -> Vec<Signature> {
     let signature =
         |outcome: &Outcome| Signature::new(&scenario, outcome, &judge(&scenario, outcome));
     let mut signatures = Vec::new();
-    for seed in 0..12 {
+    // About one seed in sixteen fails in the rarer way, and 16 is the first.
+    for seed in 10..22 {
         let failed = prepared.run(seed);
         let Ok(reduced) = reduce_run(&*subject, &scenario, &failed, &NoMonitor) else { continue };
         assert_eq!(signature(&reduced.outcome), signature(&failed), "seed {seed}");
