@@ -229,7 +229,7 @@ impl Accumulator {
                 self.confirm_idle_winners(at);
                 self.roles.on_change(at, &name, change, clocks, &self.window);
                 if let RoleChange::IsReleased(_) = change {
-                    self.waits.handover = Some(at..TrueTime::NEVER);
+                    self.waits.on_release(at);
                 } else if let RoleChange::Leads(..) = change {
                     if let Some(handover) = &mut self.waits.handover {
                         handover.end = handover.end.min(at);

@@ -243,18 +243,32 @@ impl Waits {
         }
     }
 
-    /// Ends the wait of all clients. Its part before the window is the start-up.
+    /// Begins a handover, or continues one after which no client has been served.
+    pub(super) fn on_release(&mut self, now: TrueTime) {
+        let is_unserved =
+            |it: &Range<TrueTime>| self.unserved_since.is_some_and(|since| since <= it.end);
+        let start = self.handover.clone().filter(is_unserved).map_or(now, |it| it.start);
+        self.handover = Some(start..TrueTime::NEVER);
+    }
+
+    /// Ends the wait of all clients. An ordinary handover is no part of it.
     fn end_outage(&mut self, now: TrueTime, window: &Window) {
         let Some(mut since) = self.unserved_since.take() else { return };
         if now.since(since) < SHORTEST_OUTAGE {
             return;
         }
-        if let Some(handover) = &self.handover
+        if let Some(handover) = self.handover.clone()
             && since <= handover.end
             && handover.end.min(now).since(since) <= window.longest_start
         {
+            self.add_wait(since, handover.start.max(since), window);
             since = handover.end.min(now);
         }
+        self.add_wait(since, now, window);
+    }
+
+    /// The part of a wait before the window is the start-up.
+    fn add_wait(&mut self, since: TrueTime, now: TrueTime, window: &Window) {
         let start_ends_at = window.span().start.clamp(since, now);
         let wait = |from: TrueTime, until| Outage { at_ns: from.0, lasted_ns: until - from.0 };
         if start_ends_at.since(since) >= self.outages.highest_threshold {
@@ -379,6 +393,25 @@ mod tests {
         let [repeats, serves] = [Answer::Repeats, Answer::Serves].map(Some);
         let events = [(0, 0, 1, None), (0, 0, 2, None), (50, 0, 1, repeats), (50, 0, 2, serves)];
         assert_eq!(whole_run(&events).0.buckets, [bucket(1, 50, 1, 0)]);
+    }
+
+    #[test]
+    fn a_handover_hides_no_outage_before_it() {
+        let outages = |releases: &[u64]| {
+            let mut waits = Waits::new(Span::millis(100));
+            let mut window = Window::new(TrueTime::ZERO, Span::secs(60));
+            window.begin(TrueTime::ZERO);
+            waits.on_call(TrueTime(1_000 * MS), Client(0), CallId(1), &window);
+            for millis in releases {
+                waits.on_release(TrueTime(millis * MS));
+            }
+            let (latency, _) =
+                waits.finish(TrueTime(9_000 * MS), &window, &mut RunMeasures::default());
+            Vec::from_iter(latency.outages.iter().map(|it| it.lasted_ns / MS))
+        };
+        assert_eq!(outages(&[]), [8_000]);
+        assert_eq!(outages(&[8_500]), [7_500]);
+        assert!(outages(&[1_050, 8_500]).is_empty());
     }
 
     #[test]
