@@ -89,9 +89,11 @@ fn a_campaign_survives_being_killed() {
     let kills: u64 = std::env::var("INTERREGNUM_KILLS").map_or(4, |kills| kills.parse().unwrap());
     let args = format!("fuzz found --seeds {} --reduction 5% --quiet --format json", kills * 10);
     let began = Instant::now();
-    let (exit, text, error) = folder.run(&format!("{args} --out whole --jobs 1"));
+    let (exit, text, error) = folder.run(&format!("{args} --out killed --jobs 1"));
     let mut whole_time = began.elapsed();
     assert_eq!(exit, Some(1), "{error}");
+    // A finding names the path of its reduced scenario, so both campaigns must write to the same folder.
+    fs::rename(folder.join("killed"), folder.join("whole")).unwrap();
     let document = json_of(&text);
     assert_eq!(document["seeds"], kills * 20);
     assert!(document["findings"].as_array().unwrap().len() >= 2, "{text}");
@@ -108,7 +110,8 @@ fn a_campaign_survives_being_killed() {
     let names = |files: &BTreeMap<String, String>| files.keys().cloned().collect::<Vec<_>>();
     assert_eq!(names(&whole), names(&killed));
     for (name, text) in &whole {
-        assert!(*text == killed[name], "{name} differs");
+        let pair = text.split(',').zip(killed[name].split(',')).find(|(left, right)| left != right);
+        assert!(*text == killed[name], "{name} differs, first in {pair:?}");
     }
     for finding in document["findings"].as_array().unwrap() {
         let finding_folder = format!("findings/{}", finding["id"].as_str().unwrap());
