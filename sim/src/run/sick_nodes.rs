@@ -116,8 +116,12 @@ impl<S: System> Run<'_, S> {
 
     /// Follows the work and the roles while the promise is judged. Returns the time of the next look.
     pub(super) fn look_at_sick_nodes(&mut self, next_tick: TrueTime) -> TrueTime {
-        let changed = self.work.changed.filter(|_| self.calm_since.is_none());
-        let Some((changed, roles)) = changed.zip(self.kept_roles()) else { return TrueTime::NEVER };
+        if self.calm_since.is_some() {
+            return TrueTime::NEVER;
+        }
+        let (Some(changed), Some(roles)) = (self.work.changed, self.kept_roles()) else {
+            return TrueTime::NEVER;
+        };
         let now = self.mark();
         // A failover may follow each term of a sick node, so these terms are no part of the limit.
         if now.since(changed).time >= self.timeline.observers.liveness.guarantee.bound {

@@ -54,6 +54,7 @@ fn a_sick_node_may_keep_a_role_that_the_test_names() {
 }
 
 #[test]
+#[ignore = "needs several seconds (.ci/run)"]
 fn no_limit_runs_while_a_sick_node_has_its_role() {
     // The role lapses briefly after 1 s and ends after 3 s. This cluster copes 0.8 s later.
     let copes: Script = |node, input, cx| match node.number {
