@@ -80,6 +80,8 @@ pub(super) struct Waits {
     is_outside_down: bool,
     /// The time from the latest release of a role to its next leader. `None` once a fault has begun or ended since.
     pub(super) handover: Option<Range<TrueTime>>,
+    /// The part of the present wait before that release, without earlier handovers.
+    wait_before_release: Span,
     latencies: Histogram,
     /// The requests that got their result in the window.
     pub(super) result_count: u64,
@@ -243,32 +245,29 @@ impl Waits {
         }
     }
 
-    /// Begins a handover, or continues one after which no client has been served.
     pub(super) fn on_release(&mut self, now: TrueTime) {
-        let is_unserved =
-            |it: &Range<TrueTime>| self.unserved_since.is_some_and(|since| since <= it.end);
-        let start = self.handover.clone().filter(is_unserved).map_or(now, |it| it.start);
-        self.handover = Some(start..TrueTime::NEVER);
+        if let Some(since) = self.unserved_since {
+            let held_since = self.handover.as_ref().map_or(since, |it| it.end.clamp(since, now));
+            self.wait_before_release = self.wait_before_release + now.since(held_since);
+        }
+        self.handover = Some(now..TrueTime::NEVER);
     }
 
-    /// Ends the wait of all clients. An ordinary handover is no part of it.
+    /// Ends the wait of all clients. A handover is no part of it, unless it only prolongs an outage. The part of a wait before
+    /// the window is the start-up.
     fn end_outage(&mut self, now: TrueTime, window: &Window) {
+        let wait_before_release = std::mem::take(&mut self.wait_before_release);
         let Some(mut since) = self.unserved_since.take() else { return };
         if now.since(since) < SHORTEST_OUTAGE {
             return;
         }
-        if let Some(handover) = self.handover.clone()
+        if let Some(handover) = &self.handover
             && since <= handover.end
+            && wait_before_release < self.outages.highest_threshold
             && handover.end.min(now).since(since) <= window.longest_start
         {
-            self.add_wait(since, handover.start.max(since), window);
             since = handover.end.min(now);
         }
-        self.add_wait(since, now, window);
-    }
-
-    /// The part of a wait before the window is the start-up.
-    fn add_wait(&mut self, since: TrueTime, now: TrueTime, window: &Window) {
         let start_ends_at = window.span().start.clamp(since, now);
         let wait = |from: TrueTime, until| Outage { at_ns: from.0, lasted_ns: until - from.0 };
         if start_ends_at.since(since) >= self.outages.highest_threshold {
@@ -396,22 +395,26 @@ mod tests {
     }
 
     #[test]
-    fn a_handover_hides_no_outage_before_it() {
-        let outages = |releases: &[u64]| {
+    fn handovers_hide_no_outage_before_or_between_them() {
+        // A client waits from 1 s to 9 s. Each handover has the times of a release and of the next leader, in milliseconds.
+        let outages = |handovers: &[(u64, u64)]| {
             let mut waits = Waits::new(Span::millis(100));
             let mut window = Window::new(TrueTime::ZERO, Span::secs(60));
             window.begin(TrueTime::ZERO);
             waits.on_call(TrueTime(1_000 * MS), Client(0), CallId(1), &window);
-            for millis in releases {
-                waits.on_release(TrueTime(millis * MS));
+            for (released, led) in handovers {
+                waits.on_release(TrueTime(released * MS));
+                waits.handover.as_mut().unwrap().end = TrueTime(led * MS);
             }
             let (latency, _) =
                 waits.finish(TrueTime(9_000 * MS), &window, &mut RunMeasures::default());
             Vec::from_iter(latency.outages.iter().map(|it| it.lasted_ns / MS))
         };
         assert_eq!(outages(&[]), [8_000]);
-        assert_eq!(outages(&[8_500]), [7_500]);
-        assert!(outages(&[1_050, 8_500]).is_empty());
+        assert_eq!(outages(&[(8_500, 8_990)]), [8_000]);
+        assert_eq!(outages(&[(1_050, 2_000), (8_500, 8_990)]), [8_000]);
+        assert_eq!(outages(&[(1_050, 2_000)]), [7_000]);
+        assert!(outages(&[(1_050, 5_000), (5_020, 8_990)]).is_empty());
     }
 
     #[test]
