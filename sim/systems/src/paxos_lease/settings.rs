@@ -119,7 +119,7 @@ impl PaxosLeaseSettings {
         scenario.network.delay.mean.0.times(message_count).mul_div_ceil(fast_clock, 1_000_000)
     }
 
-    /// Returns a mistake if the lease is too short for the scenario's network, or if the nodes may keep attempting in step.
+    /// Returns a mistake if the lease is too short for the scenario's network, or if attempts may disturb each other for ever.
     pub(super) fn unworkable(&self, scenario: &Scenario) -> Vec<Mistake> {
         let terms = self.terms();
         let attempt = Self::average_attempt(scenario);
@@ -137,6 +137,7 @@ impl PaxosLeaseSettings {
         }
         let range = self.attempt_range(scenario);
         let all_nodes_use_range = scenario.cluster.nodes > 1 && scenario.node_settings.is_empty();
+        let has_faults = scenario.chaos.is_some() || !scenario.faults.is_empty();
         if range.min == range.max && all_nodes_use_range {
             let message = format!(
                 "all nodes always pause for {}, so attempts that disturb each other once may do so for ever",
@@ -146,6 +147,15 @@ impl PaxosLeaseSettings {
                 "make `max` at least {}",
                 range.min + Self::default_attempt_range(scenario).max
             );
+            mistakes.push(Mistake::new("settings.attempt", message).with_help(help));
+        } else if range.max < attempt && has_faults && scenario.cluster.nodes > 2 {
+            // Only late answers make a pause grow. Of two nodes, neither gets the lease while one of them is deaf.
+            let message = format!(
+                "an attempt takes about {attempt}, but a node that hears no answers asks again within {}, so it may \
+                 outbid the other nodes for ever",
+                range.max
+            );
+            let help = format!("make `max` at least {attempt}");
             mistakes.push(Mistake::new("settings.attempt", message).with_help(help));
         }
         mistakes

@@ -119,6 +119,23 @@ fn a_pause_between_attempts_without_chance_gets_a_warning() {
 }
 
 #[test]
+fn a_pause_with_which_a_deaf_node_outbids_the_others_gets_a_warning() {
+    let deaf = json!({ "from": { "nodes": [0, 1] }, "to": { "node": 2 } });
+    let scenario = with(&slow_network(), "faults", json!([{ "at": "0s", "partition": deaf }]));
+    let scenario = with(&scenario, "calm", json!({ "healed": [0, 1] }));
+    let with_pause =
+        |max| with(&scenario, "settings.attempt", json!({ "min": "20ms", "max": max }));
+
+    assert_eq!(warnings(&with_pause("60ms")), ["settings.attempt"]);
+    assert!((0..5).any(|seed| run(&with_pause("60ms"), seed).observed == Observed::Stalled));
+
+    assert!(warnings(&with_pause("400ms")).is_empty());
+    for seed in 0..5 {
+        held(&with_pause("400ms"), seed);
+    }
+}
+
+#[test]
 fn one_of_many_clients_may_lose_each_race_to_release_the_lease() {
     let fields = json!({
         "cluster": { "nodes": 1 }, "settings": { "grant": "1s" }, "duration": "1s", "calm": {},
