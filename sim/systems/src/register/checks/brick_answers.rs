@@ -17,7 +17,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A coordinator's request to the bricks.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Request {
     Read(BlockId),
     Order(BlockId, Timestamp),
@@ -70,8 +70,9 @@ pub(crate) struct BrickAnswerCheck {
     /// The timestamps in the latest answer of each brick, with its time.
     answered: BTreeMap<(BlockId, NodeId), (HighestTimestamps, TrueTime)>,
     good_copies: GoodCopies,
-    /// The latest requests, and those before them.
-    requests: [BTreeMap<(NodeId, Round), Request>; 2],
+    /// The latest requests, and those before them. A round has `None` if a coordinator has used it for two requests, because an
+    /// answer does not show to which of them it belongs.
+    requests: [BTreeMap<(NodeId, Round), Option<Request>>; 2],
 }
 
 impl BrickAnswerCheck {
@@ -84,7 +85,12 @@ impl BrickAnswerCheck {
         if latest.len() == MIN_REQUESTS {
             *earlier = std::mem::take(latest);
         }
-        latest.insert((coordinator, round), request);
+        let key = (coordinator, round);
+        let known =
+            latest.entry(key).or_insert_with(|| *earlier.get(&key).unwrap_or(&Some(request)));
+        if *known != Some(request) {
+            *known = None;
+        }
     }
 
     /// Judges a request to store a value. Its receiver relies on a majority having ordered the timestamp.
@@ -199,7 +205,7 @@ impl BrickAnswerCheck {
         judge: &mut Judge,
     ) {
         let request = self.requests.iter().find_map(|known| known.get(&(coordinator, round)));
-        let Some(request) = request.copied() else { return };
+        let Some(&Some(request)) = request else { return };
         judge.exercised(&RI7);
         let block = request.block();
         self.on_reported(brick, block, HighestTimestamps::of(state), judge);
