@@ -16,8 +16,8 @@ use crate::outcome::{Observed, Outcome};
 use crate::registry::{
     AnySystem, LoadedScenario, Registry, common_counter_names, load_scenario, system_counter_names,
 };
+use crate::run::COUNTS_OF_SICK_NODES;
 use crate::run::monitor::Monitor;
-use crate::run::{TIME_WHILE_SICK, WORK_WHILE_SICK};
 use crate::scenario::search::{ExploreSettings, Reductions};
 use crate::scenario::{LocatedMistake, Scenario};
 use rayon::{ThreadPool, ThreadPoolBuilder};
@@ -286,7 +286,7 @@ impl Coverage {
             [common_counter_names(), system_counter_names(system), properties.clone()].concat();
         let is_known = |name: &str| {
             known.contains(&name)
-                || [SICK_NODES.id, WORK_WHILE_SICK, TIME_WHILE_SICK].contains(&name)
+                || COUNTS_OF_SICK_NODES.contains(&name)
                 || name.starts_with("probe:")
                 || name.starts_with(RARE_PATH_PREFIX)
         };

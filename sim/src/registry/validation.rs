@@ -10,6 +10,7 @@ use crate::measure::readings::Reading;
 use crate::measure::table::{Definition, MEASURES};
 use crate::plan::single_nodes;
 use crate::registry::{AnySystem, Registry, common_counter_names, system_counter_names};
+use crate::run::COUNTS_OF_SICK_NODES;
 use crate::scenario::{
     Amount, Bound, Chaos, ChaosKind, ChaosLimits, ChaosSettings, CommandKind, ExpectedResult,
     Fault, FaultKind, Limit, Members, Mistake, Repetition, Scenario, ScenarioChecker, Spread,
@@ -97,7 +98,7 @@ pub(super) fn check_against_setup(system: &dyn ConfiguredSystem) -> Vec<Mistake>
     }
     known.extend(system.names_of_checks());
     if system.recovers_fully().is_some_and(|it| it.roles_of_sick_nodes.is_some()) {
-        known.push(SICK_NODES.id);
+        known.extend(COUNTS_OF_SICK_NODES);
     }
     let own_measures =
         Vec::from_iter(system.measures(EMPTY_RUN).into_iter().map(Reading::of_system));
@@ -389,6 +390,7 @@ fn check_expectation(checker: &mut ScenarioChecker<'_>, system: &dyn AnySystem) 
     check_searched_properties(checker, &properties);
     let mut known_counts = common_counter_names();
     known_counts.extend(system.description().counters);
+    known_counts.extend(COUNTS_OF_SICK_NODES);
     known_counts.extend(properties.iter().map(|property| property.id));
     let limits = checker.scenario.expect.limits();
     let is_count = |limit: &Limit<'_>, known_counts: &[&str]| {

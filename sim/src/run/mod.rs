@@ -53,7 +53,7 @@ pub use crate::plan::time_until_calm;
 pub use carried_load::describe_queue;
 pub(crate) use fresh_cluster::SERVED_UNDER_LOSS;
 pub use observers::WALL_CLOCK_READ;
-pub(crate) use sick_nodes::{TIME_WHILE_SICK, WORK_WHILE_SICK};
+pub(crate) use sick_nodes::{COUNTS_OF_SICK_NODES, TIME_WHILE_SICK, WORK_WHILE_SICK};
 
 use crate::check::common::{PANIC, SCRIPT};
 use crate::check::{Check, Failure, View};

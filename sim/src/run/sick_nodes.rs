@@ -23,6 +23,10 @@ pub(crate) const WORK_WHILE_SICK: &str = "work_while_sick";
 /// The count of the time for that work. A twin may have another limit, and no role can postpone it.
 pub(crate) const TIME_WHILE_SICK: &str = "ms_while_sick";
 
+/// The counts that only a system with this promise has.
+pub(crate) const COUNTS_OF_SICK_NODES: [&str; 3] =
+    [SICK_NODES.id, WORK_WHILE_SICK, TIME_WHILE_SICK];
+
 /// Less work than this is a matter of chance, and no standard.
 const MIN_WORK: u64 = 30;
 

@@ -1,7 +1,8 @@
 //! A cluster with sick nodes does at least half the work that it would do if those nodes were dead.
 
-use crate::support::{built_in_system, held, merged, scenario_of, seeds};
+use crate::support::{built_in_system, held, judged, load, merged, scenario_of, seeds, with};
 use interregnum_sim::outcome::Outcome;
+use interregnum_sim::outcome::verdict::Verdict;
 use serde_json::{Value, json};
 
 /// These classes name kinds of faults, and no messages.
@@ -153,6 +154,20 @@ fn without_faults_no_job_changes_its_nodes_and_no_leader_changes() {
         );
         let log = held(&scenario_of("paxos", &fields), seed);
         assert_eq!(log.counts["leader_changes_after_start"], 0, "seed {seed}");
+    }
+}
+
+#[test]
+fn a_scenario_can_require_work_beside_sick_nodes() {
+    let fields = json!({
+        "cluster": { "nodes": 3 }, "workload": { "clients": 1, "pause": "1s" },
+        "faults": [{ "at": "1s", "pause": { "target": { "node": 1 } } }],
+        "expect": { "at_least": { "work_while_sick": 30 } },
+    });
+    for (duration, verdict) in [("5s", Verdict::Inconclusive), ("200s", Verdict::Passed)] {
+        let scenario = with(&scenario_of("register", &fields), "duration", json!(duration));
+        assert_eq!(load(&scenario).warnings, []);
+        assert_eq!(judged(&scenario, 1).1.verdict, verdict, "{duration}");
     }
 }
 
