@@ -21,8 +21,8 @@ pub struct Command(pub(crate) CallId);
 pub struct State {
     /// Grows with every change and every boot.
     version: u64,
-    promised: Printed<Ballot>,
-    accepted: Printed<Ballot>,
+    promised: HashedByDebug<Ballot>,
+    accepted: HashedByDebug<Ballot>,
     pub(crate) decided: Vec<Command>,
     undecided: Vec<Command>,
 }
@@ -61,7 +61,7 @@ impl fmt::Debug for Replica {
 impl Machine for Replica {
     type Config = Config;
     /// The number is the version with which the receiver has booted, as far as the sender knows.
-    type Message = (Stamp, u64, Printed<Message<Command>>);
+    type Message = (Stamp, u64, HashedByDebug<Message<Command>>);
     type Timer = ();
     type Record = Arc<State>;
     type Ticket = ();
@@ -98,7 +98,7 @@ impl Machine for Replica {
 
     fn step(&mut self, config: &Config, input: Input<Self>, cx: &mut Context<'_, Self>) {
         match input {
-            Input::Message { from, message: (stamp, receiver_version, Printed(message)) } => {
+            Input::Message { from, message: (stamp, receiver_version, HashedByDebug(message)) } => {
                 let heard = &mut self.heard[from.node];
                 if stamp.0 > heard.0 {
                     self.paxos.reconnected(pid(from.node));
@@ -132,7 +132,7 @@ impl Machine for Replica {
         while let Some((_, message)) = self.held.pop_front_if(|(after, _)| *after <= safe.version) {
             let to = NodeId(u8::try_from(message.get_receiver() - 1).expect("a node"));
             self.sent.1 += 1;
-            cx.send(ProcessId::main(to), (self.sent, self.heard[to].0, Printed(message)));
+            cx.send(ProcessId::main(to), (self.sent, self.heard[to].0, HashedByDebug(message)));
         }
         for Command(id) in safe.decided.iter().skip(self.answered) {
             cx.reply(*id, self.answered as u64);
@@ -161,7 +161,7 @@ impl Replica {
     fn look(&mut self) {
         let State { version, accepted, .. } = *self.state;
         let mut state = State { version, accepted, ..State::default() };
-        state.promised = Printed(self.paxos.get_promise());
+        state.promised = HashedByDebug(self.paxos.get_promise());
         if let Some((_, true)) = self.paxos.get_current_leader() {
             state.accepted = state.promised;
         }
