@@ -24,7 +24,7 @@ mod generated {
 
 const DEADLINE: Duration = Duration::from_millis(300);
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
-const ENTRIES_PER_SNAPSHOT: usize = 8;
+const ENTRIES_PER_SNAPSHOT: usize = 3;
 
 type Empty = ();
 

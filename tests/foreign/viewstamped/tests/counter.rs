@@ -174,7 +174,7 @@ fn simulation() -> Simulation<Server> {
 
 #[test]
 fn random_faults_find_only_known_failures() {
-    let failures = ["a count is given once", "Out of bounds access", "subtract with overflow"];
+    let failures = ["a count is given once", "out of bounds access", "subtract with overflow"];
     simulation().known_failures(failures).assert_holds(0..400);
 }
 
@@ -190,7 +190,7 @@ fn a_request_in_a_view_change_replaces_an_acknowledged_one() {
 
 #[test]
 fn a_replaced_primary_commits_an_entry_that_it_has_dropped() {
-    assert_defect("truncated-log", "Out of bounds access");
+    assert_defect("truncated-log", "out of bounds access");
 }
 
 #[test]
@@ -200,5 +200,5 @@ fn a_state_transfer_before_the_first_commit_overflows() {
 
 #[test]
 fn a_replica_recovers_with_an_empty_log() {
-    assert_defect("stale-recovery", "Out of bounds access");
+    assert_defect("stale-recovery", "out of bounds access");
 }

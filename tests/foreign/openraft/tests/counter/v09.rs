@@ -55,6 +55,7 @@ macro_rules! versioned {
     ($other:ident) => {};
 }
 
+#[expect(clippy::result_large_err, reason = "the traits of this version prescribe the error")]
 #[path = "adapter.rs"]
 mod adapter;
 #[path = "server.rs"]
