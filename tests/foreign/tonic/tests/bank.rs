@@ -24,7 +24,7 @@ mod generated {
 
 const DEADLINE: Duration = Duration::from_millis(300);
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
-const ENTRIES_PER_SNAPSHOT: usize = 3;
+const ENTRIES_PER_SNAPSHOT: usize = 8;
 
 type Empty = ();
 
@@ -157,7 +157,9 @@ async fn attempt(bank: &mut BankClient<Channel>, call: Call, key: Deposit) -> Re
 }
 
 async fn shop(node: Node<(), Call, u64>) {
-    let mut bank = BankClient::new(Endpoint::from_static("http://bank:50051").connect_lazy());
+    // Without this timeout, TCP waits ever longer between its attempts to connect, also after the faults.
+    let endpoint = Endpoint::from_static("http://bank:50051").connect_timeout(DEADLINE);
+    let mut bank = BankClient::new(endpoint.connect_lazy());
     let life = if has_bug("reuses-numbers") { 1 } else { node.life().0.into() };
     let mut key = Deposit { shop: node.id().0.into(), life, ..Deposit::default() };
     loop {
