@@ -194,7 +194,7 @@ impl Accumulator {
         if let Event::FaultBegan { .. } | Event::FaultEnded { .. } = event
             && !self.window.has_ended()
         {
-            self.waits.handover = None;
+            self.waits.handover_ends_at = None;
         }
         match *event {
             Event::FaultBegan { .. } | Event::FaultEnded { .. } if self.window.has_ended() => {}
@@ -231,9 +231,7 @@ impl Accumulator {
                 if let RoleChange::IsReleased(_) = change {
                     self.waits.on_release(at);
                 } else if let RoleChange::Leads(..) = change {
-                    if let Some(handover) = &mut self.waits.handover {
-                        handover.end = handover.end.min(at);
-                    }
+                    self.waits.on_leader(at);
                     if !self.has_clients {
                         self.window.begin(at);
                     }

@@ -17,7 +17,6 @@ use crate::cluster::clock::TrueTime;
 use crate::cluster::event::{Client, EventKind, EventKinds};
 use interregnum_core::{CallId, Span};
 use litemap::LiteMap;
-use std::ops::Range;
 
 /// The kinds of events that begin and end waits.
 pub(crate) const CALL_KINDS: EventKinds = EventKinds::of(&[EventKind::Asked, EventKind::Answered]);
@@ -78,8 +77,9 @@ pub(super) struct Waits {
     unobserved: Vec<Outage>,
     /// True if the latest service was a request that such a part did not get.
     is_outside_down: bool,
-    /// The time from the latest release of a role to its next leader. `None` once a fault has begun or ended since.
-    pub(super) handover: Option<Range<TrueTime>>,
+    /// The time at which the latest released role got its next leader, which is `NEVER` until then. `None` once a fault has
+    /// begun or ended since the release.
+    pub(super) handover_ends_at: Option<TrueTime>,
     /// The part of the present wait before that release, without earlier handovers.
     wait_before_release: Span,
     latencies: Histogram,
@@ -247,10 +247,14 @@ impl Waits {
 
     pub(super) fn on_release(&mut self, now: TrueTime) {
         if let Some(since) = self.unserved_since {
-            let held_since = self.handover.as_ref().map_or(since, |it| it.end.clamp(since, now));
+            let held_since = self.handover_ends_at.map_or(since, |end| end.clamp(since, now));
             self.wait_before_release = self.wait_before_release + now.since(held_since);
         }
-        self.handover = Some(now..TrueTime::NEVER);
+        self.handover_ends_at = Some(TrueTime::NEVER);
+    }
+
+    pub(super) fn on_leader(&mut self, now: TrueTime) {
+        self.handover_ends_at = self.handover_ends_at.map(|end| end.min(now));
     }
 
     /// Ends the wait of all clients. A handover is no part of it, unless it only prolongs an outage. The part of a wait before
@@ -261,12 +265,12 @@ impl Waits {
         if now.since(since) < SHORTEST_OUTAGE {
             return;
         }
-        if let Some(handover) = &self.handover
-            && since <= handover.end
+        if let Some(end) = self.handover_ends_at
+            && since <= end
             && wait_before_release < self.outages.highest_threshold
-            && handover.end.min(now).since(since) <= window.longest_start
+            && end.min(now).since(since) <= window.longest_start
         {
-            since = handover.end.min(now);
+            since = end.min(now);
         }
         let start_ends_at = window.span().start.clamp(since, now);
         let wait = |from: TrueTime, until| Outage { at_ns: from.0, lasted_ns: until - from.0 };
@@ -305,6 +309,12 @@ impl Waits {
         window: &Window,
         measures: &mut RunMeasures,
     ) -> (Latency, Option<Vec<(u64, u64)>>) {
+        // Only its next leader would show that the wait for a released role is a handover.
+        if self.handover_ends_at == Some(TrueTime::NEVER)
+            && let Some(since) = self.unserved_since
+        {
+            self.may_be_in_outage |= window.overlap(since, now) >= self.outages.highest_threshold;
+        }
         self.end_outage(now, window);
         self.outages.finish();
         self.whole_run.outages = self.outages.found;
@@ -333,6 +343,7 @@ impl Waits {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::measure::table::LONGEST_OUTAGE;
 
     const MS: u64 = 1_000_000;
 
@@ -404,7 +415,7 @@ mod tests {
             waits.on_call(TrueTime(1_000 * MS), Client(0), CallId(1), &window);
             for (released, led) in handovers {
                 waits.on_release(TrueTime(released * MS));
-                waits.handover.as_mut().unwrap().end = TrueTime(led * MS);
+                waits.on_leader(TrueTime(led * MS));
             }
             let (latency, _) =
                 waits.finish(TrueTime(9_000 * MS), &window, &mut RunMeasures::default());
@@ -415,6 +426,25 @@ mod tests {
         assert_eq!(outages(&[(1_050, 2_000), (8_500, 8_990)]), [8_000]);
         assert_eq!(outages(&[(1_050, 2_000)]), [7_000]);
         assert!(outages(&[(1_050, 5_000), (5_020, 8_990)]).is_empty());
+    }
+
+    #[test]
+    fn a_wait_for_a_role_that_nobody_takes_again_may_be_an_outage() {
+        let is_open = |next_leader: Option<TrueTime>| {
+            let mut waits = Waits::new(Span::millis(100));
+            let mut window = Window::new(TrueTime::ZERO, Span::secs(60));
+            window.begin(TrueTime::ZERO);
+            waits.on_release(TrueTime(1_000 * MS));
+            waits.on_call(TrueTime(1_000 * MS), Client(0), CallId(1), &window);
+            if let Some(at) = next_leader {
+                waits.on_leader(at);
+            }
+            let mut measures = RunMeasures::default();
+            waits.finish(TrueTime(9_000 * MS), &window, &mut measures);
+            measures.values.iter().find(|it| it.name == LONGEST_OUTAGE.name).unwrap().is_open
+        };
+        assert!(is_open(None));
+        assert!(!is_open(Some(TrueTime(8_990 * MS))));
     }
 
     #[test]
