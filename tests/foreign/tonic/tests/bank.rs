@@ -24,7 +24,6 @@ mod generated {
 
 const DEADLINE: Duration = Duration::from_millis(300);
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
-const ENTRIES_PER_SNAPSHOT: usize = 8;
 
 type Empty = ();
 
@@ -63,16 +62,17 @@ impl Account {
 struct Ledger {
     account: Account,
     disk: Disk<Account, Deposit>,
+    entries_per_snapshot: usize,
 }
 
 impl Ledger {
-    async fn open() -> Self {
+    async fn open(entries_per_snapshot: usize) -> Self {
         let disk = Disk::<Account, Deposit>::open().await;
         let mut account = disk.value().clone();
         for deposit in disk.entries() {
             account.book(*deposit);
         }
-        Self { account, disk }
+        Self { account, disk, entries_per_snapshot }
     }
 
     async fn book(&mut self, deposit: Deposit) {
@@ -82,7 +82,7 @@ impl Ledger {
             self.disk.sync().await;
         }
         self.account.book(deposit);
-        if self.disk.entries().len() >= ENTRIES_PER_SNAPSHOT {
+        if self.disk.entries().len() >= self.entries_per_snapshot {
             if has_bug("truncates-before-snapshot") {
                 self.disk.truncate(0);
             }
@@ -127,8 +127,8 @@ impl Bank for Teller {
     }
 }
 
-async fn bank(node: Node<u64>) -> Result<(), Error> {
-    let ledger = Ledger::open().await;
+async fn bank(node: Node<u64>, entries_per_snapshot: usize) -> Result<(), Error> {
+    let ledger = Ledger::open(entries_per_snapshot).await;
     node.show(|balance| *balance = ledger.account.balance);
     let teller = Teller { node, ledger: Mutex::new(ledger) };
     Server::builder().serve(([0, 0, 0, 0], 50051).into(), BankServer::new(teller)).await
@@ -178,10 +178,9 @@ async fn shop(node: Node<(), Call, u64>) {
     }
 }
 
-#[test]
-fn each_deposit_counts_once() {
+fn assert_each_deposit_counts_once(entries_per_snapshot: usize, bugs: &[&'static str]) {
     Tokio::of_kind("shop", 2, shop)
-        .tokio_kind("bank", 1, bank)
+        .tokio_kind("bank", 1, move |node| bank(node, entries_per_snapshot))
         .local_clients(|turn| match turn.random % 3 {
             0 => Call::Balance,
             _ => Call::Deposit(turn.id + 1),
@@ -194,7 +193,21 @@ fn each_deposit_counts_once() {
             *balance
         })
         .serves_all_within(Span::secs(10))
-        .planted_bugs(["retries-as-new", "reuses-numbers", "no-deadline"])
-        .planted_bugs(["not-cancel-safe", "truncates-before-snapshot", "reads-unsynced"])
-        .assert_holds(0..200);
+        .planted_bugs(bugs.iter().copied())
+        // About one seed in 200 shows `reads-unsynced`.
+        .assert_holds(0..300);
+}
+
+/// A long log shows the entry of a cancelled handler, which the next snapshot would drop.
+#[test]
+fn each_deposit_counts_once() {
+    let bugs =
+        ["retries-as-new", "reuses-numbers", "no-deadline", "not-cancel-safe", "reads-unsynced"];
+    assert_each_deposit_counts_once(8, &bugs);
+}
+
+/// With 8 entries for each snapshot, fewer than one seed in 600 has a power failure that tears one.
+#[test]
+fn deposits_outlast_a_power_failure_during_a_snapshot() {
+    assert_each_deposit_counts_once(2, &["truncates-before-snapshot"]);
 }
