@@ -117,7 +117,10 @@ fn memory_bytes(field: &str) -> Option<u64> {
 /// the code, the stacks and the reserves of the allocator, which would abort the process at that limit.
 fn memory_limit(args: &ExploreArgs, io: &mut Io) -> u64 {
     #[cfg(unix)]
-    if let Some(allowed) = rustix::process::getrlimit(rustix::process::Resource::As).current
+    let allowed = rustix::process::getrlimit(rustix::process::Resource::As).current;
+    #[cfg(not(unix))]
+    let allowed: Option<u64> = None;
+    if let Some(allowed) = allowed
         && allowed / 3 < args.memory << 20
     {
         let mib = (allowed / 3) >> 20;
