@@ -257,8 +257,7 @@ impl Waits {
         self.handover_ends_at = self.handover_ends_at.map(|end| end.min(now));
     }
 
-    /// Ends the wait of all clients. A handover is no part of it, unless it only prolongs an outage. The part of a wait before
-    /// the window is the start-up.
+    /// Ends the wait of all clients. A handover is no part of it, unless the wait was certainly an outage before the release.
     fn end_outage(&mut self, now: TrueTime, window: &Window) {
         let wait_before_release = std::mem::take(&mut self.wait_before_release);
         let Some(mut since) = self.unserved_since.take() else { return };
@@ -270,15 +269,21 @@ impl Waits {
             && wait_before_release < self.outages.highest_threshold
             && end.min(now).since(since) <= window.longest_start
         {
+            self.add_wait(since, since.after(wait_before_release), window);
             since = end.min(now);
         }
-        let start_ends_at = window.span().start.clamp(since, now);
+        self.add_wait(since, now, window);
+    }
+
+    /// Adds a wait that may be an outage. Its part before the window is the start-up.
+    fn add_wait(&mut self, since: TrueTime, until: TrueTime, window: &Window) {
+        let start_ends_at = window.span().start.clamp(since, until);
         let wait = |from: TrueTime, until| Outage { at_ns: from.0, lasted_ns: until - from.0 };
         if start_ends_at.since(since) >= self.outages.highest_threshold {
             self.whole_run.start_up.get_or_insert(wait(since, start_ends_at.0));
         }
-        if now.since(start_ends_at) >= SHORTEST_OUTAGE {
-            self.outages.add_wait(wait(start_ends_at, now.0));
+        if until.since(start_ends_at) >= SHORTEST_OUTAGE {
+            self.outages.add_wait(wait(start_ends_at, until.0));
         }
     }
 
@@ -313,7 +318,7 @@ impl Waits {
         if self.handover_ends_at == Some(TrueTime::NEVER)
             && let Some(since) = self.unserved_since
         {
-            self.may_be_in_outage |= window.overlap(since, now) >= self.outages.highest_threshold;
+            self.may_be_in_outage |= window.overlap(since, now) >= self.outages.lowest_threshold;
         }
         self.end_outage(now, window);
         self.outages.finish();
@@ -429,9 +434,27 @@ mod tests {
     }
 
     #[test]
+    fn a_wait_before_a_handover_is_compared_with_the_nearby_requests() {
+        let outages = |latency: Span| {
+            let mut waits = Waits::new(Span::secs(1));
+            let mut window = Window::new(TrueTime::ZERO, Span::secs(60));
+            window.begin(TrueTime::ZERO);
+            waits.outages.add_request(TrueTime::ZERO, latency);
+            waits.on_call(TrueTime(1_000 * MS), Client(0), CallId(1), &window);
+            waits.on_release(TrueTime(1_900 * MS));
+            waits.on_leader(TrueTime(2_990 * MS));
+            let (whole_run, _) =
+                waits.finish(TrueTime(3_000 * MS), &window, &mut RunMeasures::default());
+            Vec::from_iter(whole_run.outages.iter().map(|it| it.lasted_ns / MS))
+        };
+        assert_eq!(outages(Span::millis(5)), [900]);
+        assert!(outages(Span::millis(95)).is_empty());
+    }
+
+    #[test]
     fn a_wait_for_a_role_that_nobody_takes_again_may_be_an_outage() {
         let is_open = |next_leader: Option<TrueTime>| {
-            let mut waits = Waits::new(Span::millis(100));
+            let mut waits = Waits::new(Span::secs(10));
             let mut window = Window::new(TrueTime::ZERO, Span::secs(60));
             window.begin(TrueTime::ZERO);
             waits.on_release(TrueTime(1_000 * MS));

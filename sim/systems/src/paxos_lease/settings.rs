@@ -149,7 +149,7 @@ impl PaxosLeaseSettings {
             );
             mistakes.push(Mistake::new("settings.attempt", message).with_help(help));
         } else if range.max < attempt && has_faults && scenario.cluster.nodes > 2 {
-            // Only late answers make a pause grow. Of two nodes, neither gets the lease while one of them is deaf.
+            // Only late answers make a pause grow. Two nodes need no warning, because neither gets the lease while one is deaf.
             let message = format!(
                 "an attempt takes about {attempt}, but a node that hears no answers asks again within {}, so it may \
                  outbid the other nodes for ever",

@@ -198,7 +198,7 @@ fn assert_each_deposit_counts_once(entries_per_snapshot: usize, bugs: &[&'static
         .assert_holds(0..300);
 }
 
-/// A long log shows the entry of a cancelled handler, which the next snapshot would drop.
+/// `not-cancel-safe` needs a long log, because the next snapshot drops the entry of the cancelled handler.
 #[test]
 fn each_deposit_counts_once() {
     let bugs =
@@ -206,7 +206,7 @@ fn each_deposit_counts_once() {
     assert_each_deposit_counts_once(8, &bugs);
 }
 
-/// With 8 entries for each snapshot, fewer than one seed in 600 has a power failure that tears one.
+/// The power must fail between `truncate` and `drop_prefix`. With 8 entries for each snapshot, 600 seeds miss that.
 #[test]
 fn deposits_outlast_a_power_failure_during_a_snapshot() {
     assert_each_deposit_counts_once(2, &["truncates-before-snapshot"]);
