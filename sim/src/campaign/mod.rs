@@ -124,7 +124,7 @@ pub struct Campaign<'a> {
 pub enum RepeatedRuns {
     /// Only failed runs.
     Failed,
-    /// Failed runs, and one in [`VERIFIED_ONE_IN`] of the others, including the first. The number counts the runs that
+    /// Failed runs, and one in `VERIFIED_ONE_IN` of the others, including the first. The number counts the runs that
     /// were made before this campaign. The only run of a campaign is left out if it is long.
     Share(u64),
     /// Every run.

@@ -1,7 +1,7 @@
 //! Computes the measures of a run: the numbers that users read, compare and limit.
 //!
 //! The simulator supplies calls, answers, faults, crashes and pauses. Checks report the other facts as [`Progress`]. One
-//! [`Accumulator`] folds them all over one window, and keeps only sums and histograms. Lanes and highlights are drawn, and
+//! `Accumulator` folds them all over one window, and keeps only sums and histograms. Lanes and highlights are drawn, and
 //! are not the source of a measure.
 //!
 //! | module | content |

@@ -7,8 +7,8 @@
 //!    delay and reorder them.
 //! 3. It passes on the calls of a program, such as [`Network::connect`]. No call waits: it fails with `EAGAIN` or `EINPROGRESS`,
 //!    even on a blocking socket. [`Network::has_news`] tells when another attempt may succeed.
-//! 4. When the program crashes, it calls [`Network::end_process`], and goes on with the first two. [`Network::begin_life`] hands
-//!    the network to the next process. After a power failure, it makes a new network.
+//! 4. When the program crashes, it calls [`Network::end_process`], and goes on with the first two. [`Computers`] keeps the
+//!    network for the next process. After a power failure, it makes a new network.
 //!
 //! ```
 //! use interregnum_core::{Life, NodeId, NodeSet};

@@ -1,7 +1,7 @@
 //! The lease check of every system that grants leases: at most one node holds the lease, a majority granted it, and a
 //! restarted node stays silent.
 //!
-//! A system translates its messages, answers and facts into lease events ([`LeaseEventDecoder`]) and states its
+//! A system translates its messages, answers and facts into lease events (`LeaseEventDecoder`) and states its
 //! [`LeaseParameters`]. The rest is the same for all systems. Deadlines are kept on the clock of the node that they
 //! bind. Two holders are compared at the same instant of true time.
 //!
